@@ -93,7 +93,8 @@ impl<T: OnFile> Backlog<T> {
             return (0..).zip(std::mem::take(&mut self.all));
         }
 
-        // A sync can also cover the directory entries, which `NAMES_FILE` stores.
+        // A sync can also cover the directory entries, which the simulated disk stores in the special file
+        // `NAMES_FILE`.
         let covers_directories = scope.settles(NAMES_FILE, /* truncates */ false, /* succeeds */ true);
         let mut start = self.first_on(scope.file());
         if covers_directories {
@@ -123,6 +124,8 @@ mod tests {
 
     #[test]
     fn a_sync_takes_no_operation_before_its_first_one() {
+        // Each operation is only the number of its file. `alone` syncs a file without the directory entries, and `of`
+        // syncs it with them. A result has pairs of an index and a file.
         let mut backlog = Backlog::default();
         [7, 8, NAMES_FILE, 7, 9, 8].into_iter().for_each(|file| backlog.push_back(file));
         assert_eq!(Vec::from_iter(backlog.take_for(SyncScope::alone(9, false))), [(4, 9), (5, 8)]);

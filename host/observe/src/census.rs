@@ -1,8 +1,9 @@
 //! The *census* of a server: the memory, the tasks, the descriptors and the disk space that it has when a run ends.
 //!
 //! A census reveals leaks. The scheduler asks each running server for one, after the cluster has recovered from the
-//! faults. The simulated machine answers with an [`Effect::Note`]. The run keeps that step among its events only if the
-//! user has set limits, in the table `[limits]` of the cluster file.
+//! faults. The simulated machine answers with an [`Effect::Note`], an event with a kind and some bytes. The run keeps
+//! the request and the answer among its events only if the user has set limits, in the table `[limits]` of the cluster
+//! file.
 
 use raftbox_event::{Effect, Event, NodeId};
 use serde::{Deserialize, Serialize};
@@ -59,7 +60,7 @@ impl Resource {
 pub struct Origin {
     /// Its file and its number, such as `main.go:88`.
     pub line: String,
-    /// How many of them remain.
+    /// The number of tasks or descriptors from that line that still exist.
     pub count: u64,
 }
 

@@ -9,6 +9,9 @@
 //! ```
 //!
 //! Printed lines are events, and the hash of a run covers them. So their words must stay.
+//!
+//! The user describes the servers and their requests in a *cluster file*. An *adapter* is the user's own code that
+//! sends the requests instead. The *operator* is the simulated administrator that adds and removes servers.
 
 pub mod etcd;
 
@@ -51,8 +54,8 @@ pub enum ClientLine {
     Sends { server: NodeId, request: String },
     /// A server has replied to an administrative request.
     Request { name: String, succeeds: bool, server: NodeId, reply: String },
-    /// The [order](raftbox_event::Order) with this id has ended. The text is written like `answer` of the step
-    /// `request`.
+    /// The [order](raftbox_event::Order) with this id has ended: an operation that the scenario has told the client to
+    /// send to a chosen server. The text has the form of the key `answer` in the scenario's step `request`.
     Answer { id: u32, text: String },
     /// A server has replied to the request for its state.
     State { server: NodeId, state: String },

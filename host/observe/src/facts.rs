@@ -64,7 +64,7 @@ pub struct Start<'a> {
     pub is_tap: bool,
     /// The name of that tap, such as `etcd`.
     pub tap: Option<&'a str>,
-    /// The levers of that tap.
+    /// The actions that the simulator can ask of that tap.
     pub levers: Levers,
     /// The library of that tap, if raftbox recognises some of its bugs.
     pub library: Option<Library>,
@@ -77,7 +77,7 @@ pub struct Levers {
     pub snapshot: bool,
     /// It can hand the leadership over.
     pub transfer: bool,
-    /// It can let applying and saving wait.
+    /// It can delay the node's work of applying entries and of saving them.
     pub stall: bool,
 }
 
@@ -358,6 +358,7 @@ mod tests {
             ("1 commit index=7", "third word"),
             ("a 1 commit", "needs `index=`"),
             ("a 1 commit index=0x7", "decimal"),
+            // A number must fit into an `i64`.
             ("a 1 commit index=18446744073709551615", "decimal"),
             ("a 1 commit index=7 term=2", "no field `term`"),
             ("a 1 append index=7 term=2 kind=noop", "command or no-op or members"),

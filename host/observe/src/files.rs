@@ -1,7 +1,8 @@
 //! Derives the files of programs from events: their paths, their sizes, and what each of them loses in a crash.
 //!
-//! A *program* is an ordinary server on a simulated machine. The events of its disk name files by number, like inodes,
-//! and [`FileName`] notes give their paths. [`Files`] follows both, so that the report of a run can say:
+//! A *program* is an ordinary server on a simulated machine. The events of its disk name files by number, like inodes.
+//! Separate events, the [`FileName`] *notes*, give their paths. [`Files`] follows both, so that the report of a run can
+//! say:
 //!
 //! ```text
 //! /a lost its last 158 bytes (first unsynced write at 2.000 s; its sync had not ended)
@@ -231,7 +232,8 @@ pub struct Files {
 }
 
 impl Files {
-    /// Creates the state before the first event. `stale_cache` is the key of that name in the scenario.
+    /// Creates the state before the first event. With `stale_cache`, the bytes of a failed sync stay unsaved even after
+    /// a restart of the program.
     #[doc(hidden)]
     #[must_use]
     pub fn new(stale_cache: bool) -> Self {
@@ -678,7 +680,10 @@ mod tests {
     /// The number of a sync that fails. Higher ones succeed.
     const FAILS: u64 = 7;
 
-    /// The losses of a machine with 1,000 durable bytes in `/a`, after these effects and a crash.
+    /// The losses of a machine with 1,000 durable bytes in `/a`, its file 1, after these effects and a crash.
+    ///
+    /// `found` has the files after the restart, each as its number, size and path. A sync with a number below `FAILS`
+    /// never ends. `Effect::Exited` restarts the program without a crash.
     fn losses(effects: &[Effect<'_>], survivors: &[Survivor], found: &[(u32, u64, &str)]) -> String {
         losses_with(None, effects, survivors, found)
     }
@@ -727,6 +732,7 @@ mod tests {
 
     #[test]
     fn a_restart_says_what_each_file_lost() {
+        // A crash loses unsynced data, or the disk is wiped.
         let write = |file, offset, len| Effect::Write { node: 1, file, offset, len, hash: 0 };
         let sync = Effect::SyncFile { node: 1, sync: 0, file: 1 };
         assert_eq!(losses(&[], &[], &[(1, 1_000, "/a")]), "; its files lost nothing");
@@ -735,17 +741,20 @@ mod tests {
             "; /a lost its last 158 bytes (first unsynced write at 2.000 s; its sync had not ended)"
         );
         assert_eq!(losses_with(Some(DiskFault::Wiped), &[], &[], &[]), "; /a is gone: the disk was wiped");
+        // The write covers 500..600, and only its part in the sector from 512 on survives.
         let second_sector = [Survivor { operation: 0, sector: 1, count: 1 }];
         assert_eq!(
             losses(&[write(1, 500, 100)], &second_sector, &[(1, 1_000, "/a")]),
             "; /a lost 12 bytes from offset 500 on (first unsynced write at 2.000 s; no sync of it followed)"
         );
+        // A failed sync leaves a hole, unless the program writes those bytes again.
         let (fails, whole) =
             (Effect::SyncFile { node: 1, sync: FAILS, file: 1 }, [Survivor { operation: 0, sector: 0, count: 1 }]);
         let hole = losses(&[write(1, 1_000, 9), fails, write(1, 1_009, 5)], &whole, &[(1, 1_014, "/a")]);
         assert_eq!(hole, "; /a lost 9 bytes from offset 1000 on (first unsynced write at 2.000 s; its sync failed)");
         let rewritten = losses(&[write(1, 1_000, 9), fails, write(1, 1_000, 9)], &whole, &[(1, 1_009, "/a")]);
         assert_eq!(rewritten, "; its files lost nothing");
+        // A later sync saves the failed bytes 0..9 only after a write to their page, or a restart of the program.
         let succeeds = Effect::SyncFile { node: 1, sync: FAILS + 1, file: 1 };
         for (between, is_saved) in
             [(write(1, 4_100, 5), false), (write(1, 20, 5), true), (Effect::Exited { node: 1, code: 1 }, true)]
@@ -754,6 +763,7 @@ mod tests {
                 losses(&[write(1, 0, 9), write(1, 4_100, 5), fails, between, succeeds], &[], &[(1, 4_105, "/a")]);
             assert_eq!(words.contains("from offset 0 on"), !is_saved, "{words}");
         }
+        // The program writes `/b`, and renames it onto `/a`. The crash loses either the data or the rename.
         let (file, size) = (2, 9);
         let names = [
             FileName::Given { file, size: 0, path: "/b" },
@@ -767,6 +777,7 @@ mod tests {
                 .starts_with("; /a lost all its 9 bytes (first unsynced write as /b at")
         );
         assert!(losses(&replaces, &[], &[(1, 1_000, "/a"), (2, 9, "/b")]).ends_with("the rename onto it was lost"));
+        // The program removes `/a` and creates it again, but the old file comes back.
         let again =
             [FileName::Removed { path: "/a" }, FileName::Given { file, size, path: "/a" }].map(|it| it.encode());
         let recreates = [note(&again[0]), note(&again[1])];

@@ -8,7 +8,7 @@
 
 use std::fmt;
 
-/// The start of each line, except that of a loop.
+/// The start of each line, except for the line about a busy loop.
 pub const PREFIX: &str = "raftbox: ";
 const UNSUPPORTED: &str = "raftbox: the program calls ";
 const CALL_FAILS: &str = ", which raftbox does not support; the call fails";

@@ -10,7 +10,7 @@ use raftbox_event::Endpoint;
 use raftbox_event::sorted::set_of;
 use std::collections::BTreeSet;
 
-/// A link in one direction.
+/// A link in one direction: the sender, and then the receiver.
 pub type Link = (Endpoint, Endpoint);
 
 /// The links that are cut.

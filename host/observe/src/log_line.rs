@@ -1,4 +1,5 @@
-//! Reads a line that a program has printed through its logger. Facts, log rules and histories all use this reader.
+//! Reads a line that a program has printed through its logger. All code that looks for Raft state or for the operations
+//! of clients in printed lines uses this reader.
 //!
 //! It removes colours, and finds the fields of JSON and logfmt. Both of these lines have the message `a "b"`, and the
 //! field `term`:
@@ -72,7 +73,8 @@ impl<'a> LogLine<'a> {
         }
     }
 
-    /// Returns the texts that a log rule can match: the line itself, and then its fields as `name=value name=value`.
+    /// Returns the texts that a *log rule*, a pattern for printed lines, can match: the line itself, and then its
+    /// fields as `name=value name=value`.
     pub fn forms(&self) -> impl Iterator<Item = &str> {
         let unwrapped = self.unwrapped.get_or_init(|| self.unwrapped_forms());
         std::iter::once(self.text()).chain(unwrapped.iter().map(String::as_str))

@@ -153,7 +153,8 @@ pub struct Reported {
     pub is_new: bool,
     /// Whether the server claims to be the only leader of the term in its [group](Logs::group).
     ///
-    /// Not each leader does: a line may not name its group, and openraft allows several leaders in a term.
+    /// This is false for some leaders: their line may not name its group, or they use openraft, which allows several
+    /// leaders in a term.
     pub is_only: bool,
 }
 
@@ -198,7 +199,8 @@ struct ServerLog {
 impl ServerLog {
     /// Whether its state comes from facts instead of lines.
     ///
-    /// With several Raft nodes that needs their groups, or the facts cannot be matched across servers.
+    /// A server with several Raft nodes must also know the group of each. Otherwise its facts cannot be matched with
+    /// those of other servers.
     fn follows_facts(&self) -> bool {
         self.has_role_facts && (self.starts_in_facts == 1 || !self.has_unknown_group)
     }
@@ -256,7 +258,7 @@ struct RuleMatch<'a> {
     is_custom: bool,
 }
 
-/// The machine of each name that the user has given to one.
+/// The host names that the user has chosen, each with its machine.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct HostNames(pub Vec<(String, NodeId)>);
@@ -565,6 +567,7 @@ mod tests {
 
     #[test]
     fn the_logs_of_known_servers_tell_role_and_term() {
+        // S1 prints each line. Each row has the resulting role, term (0 is unknown) and `Reported::is_only`.
         for (line, role, term, is_only) in [
             (r#"{"level":"info","logger":"raft","msg":"ee27 became leader at term 12"}"#, Role::Leader, 12, true),
             ("INFO 1 became pre-candidate at term 3", Role::PreCandidate, 3, false),
@@ -578,6 +581,7 @@ mod tests {
             ("[INFO]  election won: term=3 tally=2", Role::Leader, 3, true),
             ("7:C 01 Jan 2026 00:00:01.500 * entering candidate state: node=a term=3", Role::Candidate, 3, false),
             ("became leader at term 7", Role::Leader, 7, true),
+            // openraft: `T4-N1` is a vote for node 1 in term 4. With `committed` or `Q`, that node has won.
             ("vote is changing from T0-N0:uncommitted to T4-N1:uncommitted", Role::Candidate, 4, false),
             ("vote is changing from T4-N1:uncommitted to T4-N1:committed", Role::Leader, 4, false),
             ("vote is changing from T4-N1:committed to T5-N2:committed", Role::Follower, 5, false),
@@ -585,6 +589,7 @@ mod tests {
             ("vote is changing from <T4-N1:-> to <T4-N1:Q>", Role::Leader, 4, false),
             ("vote is changing from <T4-N1:Q> to <T5-N2:Q>", Role::Follower, 5, false),
             ("server_state_handler: id=1 becomes leader", Role::Leader, 0, false),
+            // This line matches the custom rule below, in which `{it}` is plain text.
             ("ü, now I lead {it}: term one, term 7", Role::Leader, 7, true),
         ] {
             let read = Logs::new(3, vec![("I lead {it}*term {term}".into(), LEADER)]).read_line(1, line).unwrap();

@@ -111,6 +111,7 @@ impl Members {
     #[must_use]
     #[inline]
     pub fn noted(observed: &Observed<'_>) -> Option<(NodeId, Self)> {
+        // A node can be in several Raft groups, and only the first one counts here.
         let note = observed.note.filter(|note| note.group == 0)?;
         let members = Self::of(&note.body)?;
         Some((observed.event.node()?, members))
@@ -154,6 +155,7 @@ mod tests {
         let set = |nodes: &[NodeId]| NodeSet::from_iter(nodes.iter().copied());
         let joint = Members { voters: set(&[3, 4, 5]), outgoing: NodeSet::first(3), ..Members::default() };
         assert_eq!([&[2, 3, 4][..], &[3, 4, 5], &[1, 2, 3]].map(|up| joint.is_quorum(set(up))), [true, false, false]);
+        // Only the numbers from 1 to 9 are nodes.
         assert_eq!(Vec::from_iter(set(&[0, 9, 2, 10, NodeId::MAX]).iter()), [2, 9]);
     }
 }

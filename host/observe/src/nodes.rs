@@ -1,8 +1,9 @@
 //! The Raft state of each node after an event: its role, term, log and commit index.
 //!
-//! [`Nodes`] is a fold over the events of a run. The timeline uses it, and the command prints it as a table at the end.
-//! A *guest*, a node written for raftbox, reports each change of its state in a [note](raftbox_abi::note). A *program*,
-//! an ordinary server, can report [facts] instead. Without either, only the boots and crashes of a node are known.
+//! [`Nodes`] is a fold over the events of a run. The timeline of a run uses it, and `raftbox` prints it as a table at
+//! the end. A *guest*, a node written for raftbox, reports each change of its state in a [note](raftbox_abi::note). A
+//! *program*, an ordinary server, can report [facts] instead: lines of text in a fixed format. Without either, only the
+//! boots and crashes of a node are known.
 
 use crate::Observed;
 use crate::facts::{self, Change, RaftFact};
@@ -127,7 +128,7 @@ pub enum State {
     Down,
     /// It runs.
     Up,
-    /// It is up, but takes no turns.
+    /// It is up, but handles no input.
     Paused,
     /// It stopped itself.
     Halted,
@@ -200,8 +201,8 @@ impl Node {
         if durable_term == self.term { vote } else { 0 }
     }
 
-    /// Takes the next event of this node into account. It skips causes that the world ignored, such as the boot of a
-    /// node that is up.
+    /// Takes the next event of this node into account. It skips inputs that the simulator has ignored, such as the boot
+    /// of a node that is up.
     pub fn observe(&mut self, observed: &Observed<'_>) {
         match observed.event {
             Event::Cause(Cause::Boot { .. }) if !self.state.is_up() => self.boot(),
@@ -252,8 +253,8 @@ impl Node {
         self.crashes = self.crashes.saturating_add(1);
     }
 
-    /// Converts a program's fact to the note that a guest would write. It skips votes and leaders, because only `logs`
-    /// can resolve IDs.
+    /// Converts a program's fact to the note that a guest would write, and applies that. It skips votes and leaders,
+    /// because only the module `logs` can map a program's own node IDs to machines.
     #[cold]
     fn apply_fact(&mut self, fact: &RaftFact<'_>) {
         let name = raftbox_abi::hash(fact.group.as_bytes()) ^ raftbox_abi::hash(fact.node.as_bytes()).rotate_left(1);
@@ -283,6 +284,7 @@ impl Node {
             _ => return,
         };
         self.apply_note(&body);
+        // An installed snapshot resets the whole log, including this field.
         self.log.reporter = Some(name);
     }
 
@@ -334,7 +336,7 @@ impl Node {
         Saved { hard: self.hard, log, durable: self.durable }
     }
 
-    /// Replaces the state on its disk. The world ignores that for a node that is up, and so does this function.
+    /// Replaces the state on its disk. The simulator ignores that for a node that is up, and so does this function.
     fn load(&mut self, saved: Saved) {
         if !self.state.is_up() {
             self.hard = saved.hard;
@@ -424,6 +426,8 @@ mod tests {
     fn entries_that_no_client_asked_for_are_known() {
         let mut log = Log::default();
         let command = raftbox_abi::hash(b"x");
+        // The kind and the hash of the entries 1 to 6. The first configuration, the no-op and the empty command are
+        // internal. So clients have asked for the entries 3, 4 and 6.
         let kinds = [
             (EntryKind::Config, 1),
             (EntryKind::Noop, 2),

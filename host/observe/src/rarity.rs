@@ -35,7 +35,7 @@ pub struct Rarity {
     seen: BTreeSet<(Option<Action>, Action)>,
 }
 
-/// Returns a hash of the words of a path that have no digits.
+/// Returns a hash of those words of a path that have no digits. So `/own/1.tmp` and `/own/2.tmp` have the same hash.
 fn path_shape(path: &str) -> u64 {
     let words = path.split(|one: char| !one.is_alphanumeric()).filter(|word| !word.contains(char::is_numeric));
     hash(String::from_iter(words).as_bytes())

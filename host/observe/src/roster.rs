@@ -111,7 +111,7 @@ pub struct Roster {
     servers: [Server; SERVERS_MAX as usize],
     /// Whether the operator is in the middle of a task.
     pub is_busy: bool,
-    /// Whether the built-in clients only read, and wait with their final operations.
+    /// Whether the operator holds back raftbox's own clients: they only read, and postpone their final operations.
     pub holds_clients: bool,
     /// The number of changes of addresses so far.
     pub edition: u32,
@@ -231,6 +231,8 @@ mod tests {
 
     #[test]
     fn a_majority_must_be_one_before_and_after_an_unconfirmed_change() {
+        // `majorities` tests three subsets: S1 and S2; S1, S4 and S5; and S1, S2 and S4. At first the voters are S1 to
+        // S3. Then S4 is promoted, and S3 is removed.
         let (mut roster, machines) = (Roster::default(), NodeSet::first(5));
         let majorities = |roster: &Roster| {
             [&[1, 2][..], &[1, 4, 5], &[1, 2, 4]]

@@ -1,4 +1,7 @@
-//! The messages of *scripts*, the Rafts in JavaScript. Their interpreter notes each message that they send or get.
+//! Decodes the messages of *scripts*: Raft nodes that users write in JavaScript.
+//!
+//! The interpreter of a script records each message that the script sends or receives as a *note*, an event with a kind
+//! and some bytes.
 //!
 //! | file | content |
 //! |---|---|
@@ -13,9 +16,11 @@ use raftbox_abi::figure2::{Replication, ReplicationNote};
 use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_event::{Effect, Event, NodeId};
 
-/// The body of the note `figure2::COMPLETE` which says that the script may put off its work until a timer.
+/// The body of the note `figure2::COMPLETE`, which the interpreter writes at each boot. This body says that the script
+/// may put off its work until a timer.
 ///
-/// The interpreter of release 0.1.6 leaves that note empty, so the links of that release keep their runs.
+/// The interpreter of release 0.1.6 leaves that note empty. So a run that was shared as a link from that release still
+/// replays in the same way.
 pub const MAY_DEFER: &[u8] = b"may defer";
 
 /// A message of figure 2 in the Raft paper.

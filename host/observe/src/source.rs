@@ -39,7 +39,8 @@ pub struct Stack {
 }
 
 impl Stack {
-    /// Reads the note in which a guest names its own source lines. Returns `None` if that is empty or invalid.
+    /// Decodes the stack that a Raft node written for raftbox has reported itself. Returns `None` if the bytes are
+    /// empty or invalid.
     #[doc(hidden)]
     #[must_use]
     pub fn from_note(location: &[u8]) -> Option<Self> {
@@ -81,8 +82,8 @@ pub enum FileRead {
 pub struct Sources {
     /// The stack of each effect that has one.
     pub stacks: BTreeMap<EventNumber, Stack>,
-    /// For each packet with a stack: the first event after the call that sent it. Its own event comes when the turn
-    /// ends.
+    /// Maps the event of each sent packet that has a stack to the first event after the call that sent it. The two
+    /// differ, because a packet gets its own event only at the end of the turn.
     pub sent_before: BTreeMap<EventNumber, EventNumber>,
     /// The goroutines or threads that are blocked after the turn of a cause, by the number of that cause.
     pub waiters: BTreeMap<EventNumber, Vec<Waiter>>,

@@ -154,7 +154,7 @@ pub struct Unsynced {
 
     /// The syncs under way. The disk answers them in this order.
     pending: VecDeque<PendingSync>,
-    /// The bytes that the next sync covers, if a note has limited it to a part of its file.
+    /// The bytes that the next sync covers, if an earlier event (a *note*) has limited it to a part of its file.
     next_sync_bytes: Option<SyncedBytes>,
 
     /// The durable part of each file, by its number.
@@ -165,7 +165,7 @@ pub struct Unsynced {
     pub lies: bool,
 }
 
-/// Applies an event to the disks of all nodes. Events that the world ignores change nothing.
+/// Applies an event to the disks of all nodes. Events that the simulator has ignored change nothing.
 ///
 /// `nodes` begins with S1, and `disk` returns the disk of one element. This runs for each event, so only the frequent
 /// cases are inline.
@@ -695,6 +695,7 @@ mod tests {
         Event::Effect(Effect::Sync { node: 1, sync, ticket: 0 })
     }
 
+    /// The disk answers a sync. The status 0 is a success, and a negative one is an error.
     fn synced(sync: u64, status: i32) -> Event<'static> {
         Event::Cause(Cause::Synced { node: 1, boot: 1, sync, status })
     }
@@ -776,6 +777,7 @@ mod tests {
     fn a_disk_that_lies_loses_what_it_confirmed() {
         let lies = Event::Cause(Cause::Disk { node: 1, fault: DiskFault::Lies { lies: true } });
         let [disk, _] = after(&[lies, write(600), sync(0), synced(0, 0), write(7)]);
+        // The confirmed write of 600 bytes has two sectors. It is whole only if both survive.
         let survives = |count| [Survivor { operation: 0, sector: 0, count }];
         assert_eq!((disk.operations(), disk.loses_confirmed(&survives(2))), (2, false));
         assert!(disk.loses_confirmed(&[]) && disk.loses_confirmed(&survives(1)));

@@ -18,7 +18,8 @@ pub enum TapLimit {
     Quorums,
 }
 
-/// The values of `cause`. The first is the default, and no limit: a user replaces the state of the node.
+/// The values of the field `cause`. The first is the default, and is not a limit of the tap: it means that a user
+/// replaces the state of the node.
 pub(super) const CAUSES: [&str; 4] = ["user", "ids", "leader-ids", "quorums"];
 
 impl TapLimit {

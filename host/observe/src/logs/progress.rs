@@ -176,7 +176,8 @@ impl Progress {
         self.configured_group(node) == self.configured_group(other)
     }
 
-    /// Whether a server without a rule of its own has printed no applied entry, although others in its group have.
+    /// Whether a server that is not required to report its progress has printed no applied entry, although others in
+    /// its group have.
     ///
     /// It is false once any server has replied to a request for its state.
     #[must_use]
@@ -378,6 +379,8 @@ impl Progress {
 mod tests {
     use super::*;
 
+    /// Returns the report for a line of a machine, with this rule for `applied`. A machine above `SERVERS_MAX` is a
+    /// client.
     fn read(rule: &str, node: NodeId, line: &str) -> Option<(NodeId, Report)> {
         let mut progress = Progress::new(vec![(APPLIED, rule.into())], true, vec![1, 2]);
         progress.observe(&Event::Effect(Effect::Printed { node, line: line.as_bytes() }))
@@ -416,6 +419,7 @@ mod tests {
             progress.apply_rules(node, line, &KEYS);
         }
         let goal = progress.goal();
+        // S3 has printed nothing. So it lags in its configured group "", and is only absent from the group `a`.
         assert_eq!(Vec::from_iter(progress.lags(&goal).map(|lag| (lag.node, lag.has))), [(3, None), (2, Some(4))]);
         assert_eq!(progress.absent_from_groups(), [(3, "a")].into());
     }

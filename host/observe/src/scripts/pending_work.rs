@@ -1,10 +1,11 @@
 //! Follows the steps that a *script*, a user's Raft in JavaScript, has put off until one of its timers (an *alarm*).
 //!
-//! A script can keep its messages in an inbox until its next tick, or save and send only after a short delay. Mostly
-//! its notes show what is still to come: a request has no reply yet, or a new entry is not saved.
+//! A script can keep its messages in an inbox until its next tick, or save and send only after a short delay. Its
+//! interpreter records each message and each change of state as a *note*. These usually show the steps that are still
+//! to come: a request has no reply yet, or a new entry is not saved.
 //!
-//! A reply calls for no visible step. So it counts as unread for as many alarms as the script has needed to answer a
-//! request. That number is 0 for a script that answers at once.
+//! No note shows when the script has processed a reply that it received. So a reply counts as unread for as many alarms
+//! as the script has needed to answer a request. That number is 0 for a script that answers at once.
 
 use super::{Message, NotedMessage};
 use crate::Observed;
@@ -26,7 +27,7 @@ struct NodeWork {
     links: Vec<Link>,
     has_unappended_command: bool,
     has_unsaved_entry: bool,
-    /// The number of alarms after which the script has read its last reply.
+    /// The number of further alarms until the last received reply counts as read.
     alarms_until_read: u32,
 }
 
@@ -111,7 +112,8 @@ impl PendingWork {
                     link.last_reply = None;
                 }
             }
-            // The same reply to the same request brings no news. Otherwise the heartbeats would never end.
+            // A repeated reply to a repeated request is no new work. Otherwise heartbeats would keep work pending for
+            // ever.
             (false, false) => {
                 if link.last_reply.replace(message) != Some(message) {
                     work.alarms_until_read = self.alarms_before_reply;
