@@ -358,7 +358,7 @@ async fn fd_pwrite(
 
 /// Defines the functions that only raftbox's patched copies of Go's runtime and library call.
 fn define_for_go(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    // The seed chooses the position of a goroutine in Go's run queue.
+    // The run's random seed chooses the position of a goroutine in Go's run queue.
     linker
         .func_wrap(RAFTBOX, "reorder", |mut caller: Caller<'_>, ready: u32| caller.data_mut().choices.reorder(ready))?;
     linker.func_wrap(RAFTBOX, "in_cluster", |caller: Caller<'_>| u32::from(caller.data().kernel.machine.is_some()))?;

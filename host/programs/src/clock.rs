@@ -28,7 +28,7 @@ pub(crate) const MONOTONIC: u32 = 1;
 pub const NEVER: Nanos = Nanos::MAX;
 /// The time by which [peeks](Clock::peek) can be ahead of the clock.
 const PEEK_LEAD_MAX: Nanos = Nanos::new(256);
-/// The time by which long steps can exceed their share of the time, before reads use short steps.
+/// Long steps may take a quarter of the time, plus this much. Beyond that, reads use short steps.
 const LONG_STEP_BURST: Nanos = Nanos::from_millis(20);
 /// A drift is given in parts per million.
 const MILLION: i128 = 1_000_000;
@@ -72,7 +72,8 @@ impl Skew {
         self.ahead + i64::try_from(passed * i128::from(self.drift) / MILLION).unwrap_or_default()
     }
 
-    /// Creates a skew in which only the date is ahead. It has no drift, because the simulator has applied that already.
+    /// Creates a skew in which only the date is ahead, by this number of nanoseconds. It has no drift, because the
+    /// simulator has applied that already.
     pub(crate) fn of_date(ahead: i64) -> Self {
         Self { date_ahead: ahead, ..Self::default() }
     }
@@ -160,7 +161,7 @@ impl Clock {
         self.now
     }
 
-    /// Does the same with a `long` step, or with a `short` one if the long ones have had their share of the time.
+    /// Reads the clock with a step below `long`, or below `short` if the long steps have used up their budget.
     pub(crate) fn read_within_budget(&mut self, long: Nanos, short: Nanos) -> Nanos {
         let before = self.now;
         if self.long_steps.is_spent(before, LONG_STEP_BURST) {
@@ -195,6 +196,7 @@ mod tests {
     #[test]
     fn a_jump_changes_the_date_alone_and_a_drift_changes_all_clocks() {
         let mut clock = Clock::new(START, Skew::default(), 1);
+        // The date, and the monotonic time. Below, the drift of 500,000 ppm makes both run 1.5 times as fast.
         let shown = |clock: &Clock| [0, 1].map(|number| clock.skew.reading(number, clock.now).as_nanos().cast_signed());
         let start = START.as_nanos().cast_signed();
         clock.skew.set(clock.now, -5_000, 0);
@@ -209,6 +211,7 @@ mod tests {
 
     #[test]
     fn peeks_increase_and_change_no_later_read() {
+        // Makes this number of pairs of a peek and a logger's peek. Returns their results, a read, and one more peek.
         let after = |peeks: u64| {
             let mut clock = Clock { has_peeks: true, ..Clock::new(START, Skew::default(), 1) };
             let all: Vec<_> = (0..peeks).flat_map(|_| [clock.peek(false), clock.peek(true)]).collect();
@@ -223,6 +226,7 @@ mod tests {
     #[test]
     fn an_alarm_rings_when_the_clock_of_the_machine_says_so() {
         let mut clock = Clock::new(START, Skew::default(), 1);
+        // The clocks run 25% too fast, so they show 1.25 ms after 1 ms. Clock 1 is the monotonic one.
         clock.skew.set(clock.now, 0, 1_000_000 / 4);
         assert_eq!(clock.alarm(1, Nanos::new(1_250_000), false), START + Nanos::new(1_000_000));
         clock.now += Nanos::new(400_000);

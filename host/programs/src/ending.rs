@@ -12,7 +12,7 @@ pub enum Ending {
     Deadlock,
     /// It ran for longer than the settings allow.
     Timeout,
-    /// It does not stop working, and never waits. The text is the stack.
+    /// It is in an endless loop that never waits. The text is the stack.
     Endless(String),
     /// It prints too much.
     Output,
@@ -22,7 +22,8 @@ pub enum Ending {
     Interrupted,
     /// It did something that WebAssembly forbids. The text says what, with the stack.
     Trap(String),
-    /// Its [monitor](crate::Monitor) has found a violation, and has stopped it.
+    /// Its [monitor](crate::Monitor), code of the host that checks a running test, has found a violation and stopped
+    /// it.
     WrongStep,
 }
 

@@ -14,7 +14,8 @@
 //!   takes the turn, and returns it ◀──────────── puts the turn back
 //! ```
 //!
-//! A program that waits has a native stack, so its state cannot be copied. A branch of such a run begins at the start.
+//! A program that waits has a native stack, so its state cannot be copied. To branch off such a run, the simulator must
+//! replay it from the start.
 //!
 //! | file | contents |
 //! |---|---|
@@ -59,7 +60,8 @@ use simulated::{Exchange, Input, SharedExchange, SimulatedMachine};
 use std::rc::Rc;
 use std::task::Poll;
 
-/// Compiles the loop here, where the optimiser is on. `instances.rs` in `raftbox-sim` explains it.
+/// Makes this crate, which is built with optimisation, compile the simulator's main loop for programs. `instances.rs`
+/// in `raftbox-sim` has the details.
 #[used]
 static LOOP: fn(&mut Simulation<Programs>) -> Result<(), Abort> = Simulation::run;
 
@@ -188,7 +190,9 @@ impl ProgramNode {
         let hosts = addresses.machines.clone();
         let mut schedule = Schedule::for_cluster(scenario.seed).with_overrides(&scenario.schedule);
         if kind.program.companion().is_some() {
-            // A companion is not under test. A delay would also part a reply from the turn that shows its server.
+            // A companion is a module that runs beside a native program, such as the built-in client. It is not under
+            // test. A delay would also move a reply out of the turn in which it arrives, and only that turn shows which
+            // server sent it.
             schedule = schedule.undisturbed();
         }
         let mut process = create_process(&settings, seed, schedule)

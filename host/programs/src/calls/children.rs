@@ -22,7 +22,8 @@ fn spawn(
     fds: Buffer,
     cwd_fd: u32,
 ) -> SyscallResult<u32> {
-    // Clusters have no child processes. So it is harmless that servers built by release 0.1.3 pass other arguments.
+    // A server of a simulated cluster, which has a `machine`, cannot start child processes. So it is harmless that
+    // servers built by release 0.1.3 pass other arguments.
     if process.kernel.machine.is_some() {
         return Err(Errno::NotSupported.into());
     }

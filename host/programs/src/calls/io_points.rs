@@ -37,10 +37,11 @@ fn should_interrupt(caller: &mut Caller<'_>, action: &'static str) -> bool {
         action: action.as_bytes(),
         others_are_ready: process.threads.has_ready(),
         is_contended: process.threads.is_contended(),
+        // With `None`, the thread cannot be delayed. A delay is useless until a second thread has reached a point.
         now: process.threads.reach_point().then_some(process.kernel.clock.now),
     };
 
-    // A story lists the points for the user, with their source lines.
+    // A replay can record a *story*, which lists the points for the user, with their source lines.
     let mut location = None;
     if process.kernel.interrupter.records_story() {
         let name = process.threads.current_mut().name.clone();

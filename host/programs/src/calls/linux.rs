@@ -1,7 +1,7 @@
 //! Calls that Linux has and WASI lacks: modes of files, locks, mappings, inotify and signals.
 //!
-//! raftbox's copies of the libraries of Go and Rust (`host/toolchain`) build Linux's system calls from these imports.
-//! Saved runs contain their modules, so the name and the signature of an import must stay.
+//! raftbox's copies of the libraries of Go and Rust (`host/toolchain`) build Linux's system calls from these imports. A
+//! saved run contains the compiled modules of its programs, so the name and the signature of an import must stay.
 //!
 //! A line `to_errno name(arguments) => result;` in a macro defines the import `name`. Its first word converts the
 //! result for the program: to an errno, to a value or a negative errno, or to the descriptor of a pending sync.
@@ -30,6 +30,7 @@ const TEST_DISK_BYTES: u64 = 64 << 30;
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     with_memory!(linker, |process, memory| to_errno as_linux() => act_as_linux(process););
     linker.func_wrap(RAFTBOX, "unknown_call", report_unknown_call)?;
+    // The program reports a mapping that has failed only because addresses have 32 bits.
     linker.func_wrap(RAFTBOX, "lacks_addresses", |mut caller: Caller<'_>| {
         caller.data_mut().kernel.note_limit(MachineLimit::Memory);
     })?;
@@ -64,6 +65,7 @@ fn define_file_calls(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         to_errno lock(fd: u32, owner_kind: u32, is_query: u32, flock_ptr: GuestPtr) =>
             locks::lock(process, memory, fd, owner_kind, is_query != 0, flock_ptr);
     );
+    // Returns the free or the total bytes of the disk, for `statfs`.
     linker.func_wrap(RAFTBOX, "room", |mut caller: Caller<'_>, wants_free: u32| {
         match caller.data_mut().kernel.disk_space() {
             Some(space) if wants_free != 0 => space.free,
@@ -167,6 +169,7 @@ fn define_inotify_calls(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
 fn add_watch(process: &mut Process, fd: u32, inode_number: u64, mask: u32) -> SyscallResult<u32> {
     let inode = find_inode(process, inode_number)?;
     let watcher = watcher_pipe(process, fd)?;
+    // A quirk is a behaviour of an earlier release that its saved runs need.
     if !process.kernel.quirks.inotify_ignores_rights {
         process.kernel.files.check_access(inode, R_OK)?;
     }
@@ -185,6 +188,7 @@ fn define_signal_calls(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     const SIG_DFL: u32 = 0;
     const SIG_IGN: u32 = 1;
 
+    // Names the pipe for the signals other than `SIGTERM`.
     linker.func_wrap(RAFTBOX, "on_signals", |mut caller: Caller<'_>, fd: u32| {
         caller.data_mut().signals.on_others = Disposition::Write(fd);
     })?;

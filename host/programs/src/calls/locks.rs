@@ -31,6 +31,7 @@ pub(super) fn lock(
     is_query: bool,
     flock_ptr: GuestPtr,
 ) -> SyscallResult {
+    // This is set only for the saved runs of earlier releases.
     let failed_flock_keeps_lock = process.kernel.quirks.failed_flock_keeps_lock;
     let file = process.descriptors.file(fd)?;
     let flock = memory.slice_mut(flock_ptr, FLOCK_BYTES)?;

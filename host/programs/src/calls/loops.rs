@@ -18,7 +18,7 @@ const DESCRIBE: i64 = -1;
 
 /// Whether a module imports these functions.
 pub(crate) fn is_used_by(module: &[u8]) -> bool {
-    // An import has the name of its module and its own name, each behind its length.
+    // WebAssembly encodes an import as the name of its module and its own name, each after a byte with its length.
     memchr::memmem::find(module, b"\x07raftbox\x0aloop_round").is_some()
 }
 
@@ -26,7 +26,8 @@ pub(crate) fn is_used_by(module: &[u8]) -> bool {
 pub(super) fn pause_after_round(caller: &mut Caller<'_>, round: Round) -> wasmtime::Result<Pause> {
     let unused_fuel = caller.get_fuel()?;
     let Process { kernel, loops, work, .. } = caller.data_mut();
-    // Only programs of old releases use this time. It is 0 in a cluster, because a message can arrive at any moment.
+    // `until_event` is the time until something can happen without the loop. Only programs of old releases use it. It
+    // is 0 in a cluster, because a message can arrive at any moment.
     let until_event = if kernel.machine.is_some() { Nanos::ZERO } else { round.until_event };
     let instructions = work.lap(unused_fuel);
     Ok(loops.pause(Round { until_event, ..round }, instructions, kernel.clock.now, kernel.schedule()))
@@ -36,6 +37,7 @@ pub(super) fn pause_after_round(caller: &mut Caller<'_>, round: Round) -> wasmti
 pub(super) fn resume(caller: &mut Caller<'_>) -> wasmtime::Result<()> {
     let unused_fuel = caller.get_fuel()?;
     let Process { loops, work, .. } = caller.data_mut();
+    // Restart the count of instructions.
     work.lap(unused_fuel);
     loops.start_anew();
     Ok(())

@@ -1,7 +1,7 @@
 //! The calls by which a test reports to its [monitor](crate::Monitor): code of the host that follows the running test.
 //!
-//! For example, the Raft lab of a course reports each RPC, and its monitor checks the rules of Raft. To the machine, a
-//! report is only bytes.
+//! For example, the tests of a course's Raft assignment report each RPC, and their monitor checks the rules of Raft.
+//! raftbox passes on the bytes of a report and the answer; only the test and its monitor know their meaning.
 
 use super::abi::{Caller, RAFTBOX, has_import, memory_and_process, to_errno};
 use crate::memory::GuestPtr;

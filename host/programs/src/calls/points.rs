@@ -1,4 +1,5 @@
-//! The calls by which the seed preempts goroutines. `host/toolchain/go/points.go` makes them.
+//! The calls by which raftbox preempts goroutines, at places that the run's random seed chooses.
+//! `host/toolchain/go/points.go` makes them.
 //!
 //! A goroutine reaches a [point](crate::schedule::interrupt) before it uses a lock, a channel or the like. The kernel's
 //! `Interrupter` decides there whether other goroutines go first:
@@ -21,7 +22,8 @@ use raftbox_sim::stacks::CallKind;
 use wasmtime::Linker;
 
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    // raftbox also inserts this call where a library takes a message, so that a replay can record the stack there.
+    // `HOOK` is `has_points`. raftbox also inserts this call where a library takes a message, so that a replay can
+    // record the stack there.
     linker.func_wrap(RAFTBOX, HOOK, |mut caller: Caller<'_>| {
         record_stack(&mut caller, CallKind::Library);
         u32::from(caller.data().kernel.interrupter.is_active())

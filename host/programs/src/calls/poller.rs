@@ -47,7 +47,7 @@ fn poll_take(mut caller: Caller<'_>, tokens_ptr: u32, max_count: u32) -> wasmtim
 ///
 /// Go's runtime is idle here. So the result can also be [`CENSUS_IS_DUE`], which asks it to report its goroutines.
 async fn poll_wait(caller: &mut Caller<'_>, timeout_nanos: i64) -> wasmtime::Result<u32> {
-    // This error ends a program that is in an endless loop.
+    // The program has used up the instructions that it may run without a wait. This error ends its endless loop.
     let process = caller.data_mut();
     if process.work.is_exhausted() {
         return Ok(Errno::Invalid as u32);

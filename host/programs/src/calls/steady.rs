@@ -22,6 +22,7 @@ pub(crate) fn is_used_by(module: &Module) -> bool {
 }
 
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    // Returns the next random number of a stream.
     linker.func_wrap(RAFTBOX, "draw", |mut caller: Caller<'_>, stream: u64| caller.data_mut().choices.draw(stream))?;
     linker.func_wrap(RAFTBOX, "glance", monotonic_time)?;
     linker.func_wrap(RAFTBOX, "read_clocks", read_clocks)?;

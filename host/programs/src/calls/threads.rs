@@ -12,6 +12,10 @@
 //! After a deadlock or a timeout, the threads are *stuck*. Only a running thread can see its stack, so each one is
 //! resumed once more to add itself to a report.
 //!
+//! A replay can record a *story*, which lists the points for the user. A *guide* is a record of the preemptions in one
+//! build of a program, by which the debugger makes an unoptimised build switch threads at the same places. It counts
+//! *steps*: the atomic instructions and the polls of a thread.
+//!
 //! In a `Result<SyscallResult>`, the outer error is one of wasmtime. `to_errno` turns an ending in the inner one into a
 //! trap, which stops the program.
 
@@ -136,8 +140,8 @@ async fn end_round(caller: &mut Caller<'_>, kind: RoundKind) -> Result<()> {
         RoundKind::FutexWait => Nanos::ZERO,
     };
 
-    // A long loop also pays for its instructions. By the rules of release 0.1.4, it does so only if it can be waiting
-    // for something: a timer, or a message in a cluster.
+    // The pause of a long loop also grows with the instructions that it has run. By the rules of release 0.1.4, that
+    // holds only if the loop can be waiting for something: a timer, or a message in a cluster.
     let is_long_loop = process.threads.count_round();
     let may_be_waiting = alarm != NEVER || process.kernel.machine.is_some();
     if is_long_loop && !process.kernel.quirks.no_thread_loop_pauses && (!has_old_rules || may_be_waiting) {

@@ -70,6 +70,7 @@ struct Subscriptions {
 impl Subscriptions {
     /// Reads the subscriptions.
     fn read(process: &Process, memory: &Memory<'_>, subscriptions_ptr: GuestPtr, count: u32) -> SyscallResult<Self> {
+        // The call also fails if the program is in an endless loop, and has used up the instructions that it may run.
         if count == 0 || process.work.is_exhausted() {
             return Err(Errno::Invalid.into());
         }

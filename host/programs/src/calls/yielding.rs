@@ -33,6 +33,7 @@ pub(super) async fn wait_until(
     while result.is_ok() && !is_over(caller.data_mut()) {
         let process = caller.data_mut();
         assert!(process.kernel.clock.now < until || until == NEVER, "no process waits beyond its alarm");
+        // The three cases are the rows of the table above. Only a node of a cluster has a `machine`.
         result = if process.kernel.machine.is_some() {
             end_turn(caller, until).await
         } else if process.kernel.family.running() > 0 {

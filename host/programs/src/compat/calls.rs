@@ -1,4 +1,5 @@
-//! The system calls that only the modules in old run files import. `program::linked` defines them for each module.
+//! The system calls that only programs built by old releases import. A saved run contains the modules of its programs,
+//! so these calls must stay. `program::linked` defines them for each module.
 
 use crate::calls::abi::{Caller, RAFTBOX, memory_and_process};
 use crate::files::Interest;

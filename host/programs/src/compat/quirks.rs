@@ -2,6 +2,10 @@
 //!
 //! To change what programs can observe, add a field that describes the old behaviour, and set it for all released
 //! versions in [`Quirks::new`]. Even a wrong result usually stays as a quirk; `corrections` has the exceptions.
+//!
+//! A *note* is an event in which the simulated machine records a detail for raftbox's reports. A *fact* is a line in
+//! which a server reports its Raft state. A *schedule* has the rules for timing and preemption, which have version
+//! numbers of their own. A *variation* is a legal but rare behaviour of Linux or a library.
 
 use super::version::Version;
 use raftbox_scenario::schedule::Variations;
@@ -146,8 +150,8 @@ pub(crate) struct Quirks {
 impl Quirks {
     /// Returns the quirks of a stored program.
     pub(crate) fn new(stored: StoredVersions) -> Self {
-        // A file of release 0.1.1 has no version, so it gets the current one. It only has the quirks that name it
-        // below.
+        // A file of release 0.1.1 has no version, so `version` is the current one for it. Such a file gets only the
+        // quirks whose conditions below name `is_0_1_1`, and those of earlier schedules.
         let StoredVersions { version, is_0_1_1, has_schedule_5, has_schedule_6, has_schedule_7 } = stored;
         let before_0_1_3 = version < Version::V0_1_3;
         let before_0_1_4 = version < Version::V0_1_4;

@@ -191,6 +191,8 @@ mod tests {
     #[test]
     fn only_clients_reach_a_machine_at_its_old_addresses() {
         let (mut roster, client) = (Roster::default(), SERVERS_MAX + 1);
+        // `views` has the addresses as S1 sees them, and as a client does. The steps are those in the header's table.
+        // `10.0.0.22` belongs to a future server, so nobody reaches it.
         let mut views = [1, client].map(|own| Addresses::new(own, &[1, 2, client], vec![1, 2], roster, None));
         roster.apply(0, 2, Operation::Installs { number: 12, joins_as: None, program: None });
         views.iter_mut().for_each(|view| view.update(&roster));
