@@ -5,7 +5,7 @@
 //! | | a test | a node of a cluster |
 //! |---|---|---|
 //! | `machine` | `None` | the link to the simulator |
-//! | processes | the test and its children | one, or a native program and its companion |
+//! | processes | the test and its children | one, or the built-in client with a helper module, its *companion* |
 //! | files | in memory | also on a simulated disk |
 //! | sockets | reach only this machine | reach the other machines |
 //! | a wait | `sleep` lets the clock jump | `suspend` ends the node's *turn*, and `resume` begins the next one |
@@ -18,9 +18,9 @@
 //! | `console` | the output |
 //! | `family` | the table of processes |
 //! | `executables` | the programs that a test can start |
-//! | `failpoints` | the failpoints of gofail |
+//! | `failpoints` | the lines that a Go program has marked for faults, with etcd's tool gofail |
 //! | `machine` | the interface to a cluster |
-//! | `monitor` | the interface to a caller that follows a test |
+//! | `monitor` | the interface to host code that receives the reports of a running test, and can stop it |
 
 mod console;
 pub(crate) mod executables;
@@ -69,14 +69,14 @@ pub(crate) struct Kernel {
     pub(crate) unusual: Unusual,
     /// Decides where goroutines and threads are preempted.
     pub(crate) interrupter: Interrupter,
-    /// The time of the next draw of each failpoint.
+    /// For each failpoint, the earliest time at which the seed decides again whether it fires.
     failpoint_cooldowns: BTreeMap<u32, Nanos>,
 
     pub(crate) files: Files,
     /// The files that the programs have written, if they are wanted.
     pub(crate) captured_files: Option<CapturedFiles>,
     pub(crate) console: Console,
-    /// The output of a companion that its native program has not printed yet.
+    /// The output of a companion, until the main program of its machine prints it.
     pub(crate) companion_output: Vec<u8>,
     /// The source lines of a test's busy loops that raftbox has paused, so that time could pass.
     pub(crate) paused_loops: BTreeSet<String>,
@@ -175,6 +175,8 @@ impl Kernel {
     }
 
     /// Moves the clock by a random step, so that code seems to take time. Returns the new time, without any skew.
+    ///
+    /// The schedule calls a read of the clock a *look*, and limits that step.
     pub(crate) fn read_clock(&mut self) -> Nanos {
         let max_step = Nanos::new(self.schedule.look);
         let max_step_when_busy = Nanos::new(self.schedule.busy_look);

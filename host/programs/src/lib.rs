@@ -20,17 +20,17 @@
 //! | `nanos` | the unit of time |
 //! | `random`, `ending`, `errno` | random numbers, the ways in which a program ends, and error codes |
 //! | `clock`, `memory` | the virtual clock, and the memory of a program |
-//! | [`compat`] | all that only saved runs of earlier releases need; two of its parts have later rows |
+//! | [`compat`] | the code that only saved runs of earlier releases need; two of its parts have later rows |
 //! | `guide` | makes a debugger's build of Rust switch its threads as the usual one does |
 //! | `rewrite` | rewrites modules before they are compiled |
 //! | `probes` | lets a debugger look into a process |
 //! | `split` | splits a Go program, so that it can use the machine code of an earlier build |
-//! | `unwind` | turns the stack of a program or a guest into lines of its source |
+//! | `unwind` | turns the stack of a program, or of a *guest* (a Raft node written for raftbox), into source lines |
 //! | `net` | TCP and UDP, as state machines over datagrams that can be lost |
 //! | `files` | the file system, with all changes in memory |
 //! | `schedule` | decides which goroutine or thread runs, and where it is [interrupted](interrupt) |
 //! | `settings` | the environment of a program when it starts |
-//! | `kernel` | all that the processes of a machine share: clock, files, sockets, output |
+//! | `kernel` | the state that the processes of a machine share: clock, files, sockets, output |
 //! | `process` | one running program: its descriptors, signals, mappings and threads |
 //! | `calls` | the system calls: WASI, and those that raftbox adds |
 //! | [`native`] | the same for programs that are Rust code of the host, such as the built-in client |

@@ -34,7 +34,7 @@ pub trait NativeProgram: Send + Sync {
     fn run<'a>(&'a self, process: &'a mut NativeProcess, boot: NativeBoot) -> NativeExecution<'a>;
 }
 
-/// A running native program. The machine polls it once in each turn.
+/// A running native program. The machine polls it once in each *turn*: from an input until the program waits again.
 pub type NativeExecution<'a> = Pin<Box<dyn Future<Output = Ending> + Send + 'a>>;
 
 /// The description of the run that a native program gets at a boot. A module gets arguments and files instead.
@@ -69,7 +69,7 @@ impl NativeProcess {
 
     /// Ends the turn. The program continues at the time `until`, or at the next input of its machine.
     ///
-    /// With a companion, it also continues when that has run, and fails if that has ended.
+    /// With a companion, the program also continues after the companion has run. The call fails if the companion ends.
     pub async fn yield_to_cluster(&mut self, until: Nanos) -> SyscallResult {
         match &mut self.companion {
             Some(companion) => companion.wait(&mut self.process, until).await,
@@ -77,7 +77,7 @@ impl NativeProcess {
         }
     }
 
-    /// Says how its companion has ended, if it has, as in "ends with exit code 1".
+    /// Returns how the companion has ended, if it has, as in "ends with exit code 1".
     pub fn companion_end(&self) -> Option<&str> {
         self.companion.as_ref()?.end.as_ref()?.as_deref().ok()
     }
@@ -97,7 +97,7 @@ impl NativeProcess {
         self.process.kernel.machine.as_ref()?.roster()
     }
 
-    /// Returns the operations that the scenario's steps have asked for since the last call.
+    /// Returns the *orders* since the last call: client operations that the scenario's script asks this program for.
     pub fn take_orders(&mut self) -> Vec<Order> {
         self.process.kernel.machine.as_mut().map(|machine| machine.take_orders()).unwrap_or_default()
     }

@@ -122,7 +122,7 @@ impl Stack {
     }
 }
 
-/// Decodes an option by raftbox's own numbers, which its copies of Go's and Rust's libraries use. Times are in
+/// Decodes an option. The numbers are raftbox's own, and its patched libraries of Go and Rust use them. Times are in
 /// nanoseconds.
 fn socket_option(option: u32, value: u64) -> Option<SocketOption> {
     let as_usize = || usize::try_from(value).unwrap_or(usize::MAX);

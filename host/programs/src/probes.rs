@@ -36,8 +36,8 @@ pub struct ProbeCall<'a> {
     pub thread: u32,
     /// The time since the start of a test. In a cluster, use the simulator's time instead.
     pub elapsed: Nanos,
-    /// The number of events in the simulator's current step so far, with the input that has begun it. It is 0 in a
-    /// test.
+    /// The number of events so far in the simulator's current *step*: its handling of one input, such as a message.
+    /// That input counts too. The number is 0 in a test.
     pub event_count: usize,
     /// The memory of the process.
     pub memory: &'a [u8],

@@ -16,7 +16,7 @@ pub enum Purpose {
     Program = 1,
     /// The steps of the clock.
     Clock = 2,
-    /// The time that sleeps last longer.
+    /// The extra time by which a sleep overshoots.
     Sleep = 3,
     /// The order of goroutines.
     Order = 4,
@@ -61,7 +61,7 @@ impl RandomStream {
         Self(Pcg64Mcg::new(u128::from(high) << 64 | u128::from(mix(high))))
     }
 
-    /// Creates a stream for one thing among others, such as one packet. Its numbers depend on nothing else.
+    /// Creates a separate stream for the thing that `key` identifies, such as one packet. No other draw affects it.
     pub fn keyed(seed: u64, purpose: Purpose, key: [u64; 3]) -> Self {
         Self::new(key.into_iter().fold(seed, |sum, part| mix(sum ^ mix(part))), purpose)
     }
@@ -77,6 +77,7 @@ impl RandomStream {
 
     /// Returns a number below `end`, or 0 if `end` is 0.
     pub fn below(&mut self, end: u64) -> u64 {
+        // Scale 64 random bits to the range: multiply by `end`, and divide by 2^64.
         let product = u128::from(self.0.next_u64()) * u128::from(end);
         u64::try_from(product >> 64).expect("the upper half has 64 bits")
     }

@@ -47,7 +47,8 @@ pub struct Settings {
     /// The version of the simulated machine. A run file stores it once for all programs.
     #[serde(skip)]
     pub version: Version,
-    /// Whether the program has at least version 5 of the rules of schedules. Earlier run files and packs lack this key.
+    /// Whether the program was built for version 5 or later of the scheduling rules. Files that earlier releases saved
+    /// lack this key.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_schedule_5: bool,
     /// The same for version 6.
@@ -64,7 +65,7 @@ pub struct Settings {
     pub work: u64,
     /// The virtual time after which the program is ended, in nanoseconds.
     pub timeout: u64,
-    /// Where goroutines are preempted, if the schedule does not choose that, and which details the result has on it.
+    /// Overrides where goroutines are preempted, and selects the details that the result has about preemptions.
     #[serde(skip)]
     pub interrupt: interrupt::InterruptOptions,
     /// Whether the result has a hash of the program's memory at its end.

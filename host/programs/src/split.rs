@@ -16,8 +16,8 @@
 //! # A run does not depend on the base
 //!
 //! The program sees the memory and the table of the original module, and its stack has the same functions. It also uses
-//! the same fuel, which decides when a loop pauses. For that, [`fuel_costs`] makes `i64.load` and `call_indirect` free,
-//! and charges for `nop`:
+//! the same *fuel*: wasmtime's count of instructions, which decides when a busy loop pauses. For that, [`fuel_costs`]
+//! makes `i64.load` and `call_indirect` free, and charges for `nop`:
 //!
 //! | original | fuel | split |
 //! |---|---|---|

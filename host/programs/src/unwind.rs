@@ -86,7 +86,8 @@ pub(crate) fn waiting_goroutines(memory: &[u8]) -> Vec<Waiter> {
 
 /// Returns the unwinder for a guest, if it is in Go or has line tables.
 ///
-/// `module` comes from the compiler, and `admitted` is its rewritten form that runs. `folder` is that of its crate.
+/// `module` is the compiler's output, and `admitted` is its rewritten form, which runs. `folder` is the folder of the
+/// guest's crate.
 #[must_use]
 pub fn guest_unwinder(module: &[u8], admitted: &[u8], folder: &str) -> Option<Unwinder> {
     if crate::rewrite::go_stacks::is_go(module) {

@@ -64,6 +64,7 @@ mod tests {
 
             written.change(&mut journal, &DirectoryChange::File("/var/log".into(), FILE));
             written.promises.after_write(FILE, 0, b"synced");
+            // The sync with id 0 covers the file's data and, by `true`, the journal.
             written.promises.start_sync(0, Some(FILE), true);
             written.promises.finish_sync(0);
 
@@ -84,7 +85,8 @@ mod tests {
             self
         }
 
-        /// Boots with the first lines of the journal, and this content of the file. The machine has no `/var`.
+        /// Boots with the first `line_count` lines of the journal: line 1 creates the file, and line 2 renames it. The
+        /// file has this `content`. The new machine has no `/var`, so the boot must create that folder.
         fn boot(mut self, line_count: usize, content: &str, quirks: &Quirks) {
             let mut files = Files::new(Disk::default(), Nanos::ZERO);
             let journal = Journal::read(1, &self.lines[..line_count].concat(), &BTreeMap::new(), &mut files, quirks);

@@ -1,8 +1,8 @@
 //! Records an event when a program reads data that a disk fault has damaged.
 //!
-//! A server may refuse to run on damaged data. The checkers excuse its exit only after such an event. `Storage` reports
-//! each read and write to [`Damage`]. A program keeps its files in memory, so it can only read the damage that was on
-//! the disk at its boot. A `file` is the number of a file on that disk.
+//! A server may refuse to run on damaged data. The checkers excuse its exit only if it has read such data since its
+//! last write. `Storage` reports each read and write to [`Damage`]. A program keeps its files in memory, so it can only
+//! read the damage that was on the disk at its boot. A `file` is the number of a file on that disk.
 
 use crate::compat::Quirks;
 use raftbox_event::DiskEncounter;

@@ -95,6 +95,7 @@ mod tests {
             let writes = [r#"{"process": 0, "type": "ok", "f": "read", "value": {}"#, "}", "\n", "{}", "\n\n"];
             writes.map(|text| lines.add(text.as_bytes()).len())
         };
+        // Each number counts the lines that one write completes. The second write completes the entry's JSON.
         assert_eq!(counts(Lines::new(true)), [0, 1, 0, 0, 2]);
         assert_eq!(counts(Lines::new(false)), [0, 0, 1, 0, 2]);
     }

@@ -8,8 +8,11 @@
 //!    simulated disk, where a crash can lose it.
 //! 3. The program waits. `end_turn` sends the queued datagrams and sets the alarm, and the turn goes back.
 //!
-//! The simulator can crash the machine at an effect, such as a write. That call of the turn fails with
-//! [`engine::Stop`].
+//! The simulator can crash the machine in the middle of a turn, for example at a write. That method of the `Turn` then
+//! fails with [`engine::Stop`].
+//!
+//! Most methods of `Machine` only forward to the turn or the storage. The trait explains them. A *quirk* is a behaviour
+//! of an earlier release that its saved runs need.
 
 use super::addresses::Addresses;
 use super::lines::Lines;
@@ -88,7 +91,7 @@ pub(crate) struct SimulatedMachine {
     turn_started_at: Nanos,
     /// The time of the alarm, as the simulator knows it.
     alarm: Option<Micros>,
-    /// The nanoseconds by which the scenario and the schedule move the date.
+    /// The nanoseconds by which the date is shifted from the default: by the scenario's start date, and by the seed.
     date_offset: i64,
     /// A signal that has arrived, and that the program has not got yet.
     pending_signal: Option<Signal>,

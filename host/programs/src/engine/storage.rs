@@ -8,7 +8,7 @@
 //! All changes of names and modes are lines of one [journal](Journal), which becomes durable in order. So a sync either
 //! *covers* the whole journal, or saves only the data of its file. The scenario chooses one of two rules:
 //!
-//! | a sync of | covers it as ext4 does | covers it as POSIX promises |
+//! | a sync of | covers the journal, by the rule of ext4 | covers the journal, by the rule of POSIX |
 //! |---|---|---|
 //! | a folder | always | if a name in this folder is not durable |
 //! | a file | if it has changed, or was created or renamed | only for a new mode, if its creation is durable |
@@ -61,7 +61,7 @@ pub(crate) struct Storage {
     rules: DiskRules,
     quirks: Quirks,
     journal: Journal,
-    /// Whether the disk keeps a record of its promises, for the audit of the next boot.
+    /// Whether the disk records its *promises*: the names and data that must survive. The next boot checks them.
     is_audited: bool,
 
     last_change: ChangeNumber,
@@ -102,13 +102,13 @@ impl Storage {
         turn.set_saves_whole_pages(!quirks.saves_partial_pages);
         turn.set_forgets_overwritten(!quirks.overwritten_writes_survive);
 
-        // Restore the names. New lines will reuse the numbers of lost ones, so drop the modes that are stored for
-        // those.
+        // Restore the names. The disk also stores some modes by the number of a journal line. Drop those of lost lines,
+        // because new lines will reuse their numbers.
         let lines = turn.read_file(NAMES_FILE);
         let journal = Journal::read(turn.boot_number(), &lines, &turn.metadata().permissions, files, &quirks);
         turn.metadata().permissions.split_off(&journal.next_line());
 
-        // The halves of two torn lines could join to a line that nobody has written.
+        // Erase the rest of the journal. Otherwise the halves of two torn lines could join to form a valid line.
         if turn.metadata().promises.has_crashed && !quirks.boot_can_lose_files {
             turn.cut_names(journal.end());
         }
@@ -120,8 +120,8 @@ impl Storage {
             files.take_freed().into_iter().map(|freed| (freed.file, last_change)).collect();
         let mut damage = if quirks.no_disk_notes { None } else { Damage::at_boot(turn.metadata(), quirks) };
 
-        // Delete the files whose removal is durable. A file whose name was lost also goes, and a new one gets its
-        // number.
+        // Delete the files whose removal is durable. Also delete those whose creation is missing from the journal,
+        // because new files will reuse their numbers.
         let last_named_file = journal.last_file();
         turn.free_files(&|file| file > last_named_file || (!has_unsynced && removed_files.contains_key(&file)));
 
@@ -283,6 +283,7 @@ impl Storage {
         offset: u64,
         bytes: &[u8],
     ) -> SyscallResult {
+        // The file does not grow, so it needs no minimum size.
         let file = self.prepare_change(turn, files, inode, 0)?;
         let written = offset..offset + bytes.len() as u64;
         self.clear_damage(file, &written);

@@ -65,7 +65,9 @@ mod tests {
     #[test]
     fn each_open_descriptor_of_the_file_gets_a_failure_once() {
         let mut errors = SyncErrors::default();
-        // The file, the descriptor, the newest descriptor, the answer of the disk, and that of the call.
+        // The columns: the inode, the caller's `open_id`, the highest `open_id` so far, whether the disk succeeds, and
+        // whether the call succeeds. The sixth call fails because 2 was open during the second, and has not had the
+        // error.
         let syncs = [
             (1, 1, 3, true, true),
             (1, 1, 3, false, false),

@@ -13,7 +13,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, AtomicU64, Ordering::Relaxed};
 
-/// The descriptor for the current folder. A child has it from the start, and a first process after a `chdir`.
+/// The descriptor for the current folder. A child process has it from its start. The first process of a machine gets it
+/// at its first `chdir`.
 pub(crate) const AT_FDCWD: u32 = (-100_i32).cast_unsigned();
 
 /// The number of standard streams: input, output and error output.
@@ -153,7 +154,8 @@ pub(crate) struct Descriptors {
     by_fd: BTreeMap<u32, Descriptor>,
     /// The number that the root folder has at the start.
     pub(crate) root: u32,
-    /// The number that [`add`](Self::add) has given out last, until somebody takes it.
+    /// The number that [`add`](Self::add) has returned last. `calls::census` takes it, to note the source line that has
+    /// created this descriptor.
     newest: Option<u32>,
 }
 

@@ -78,8 +78,8 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// Checks that no read has failed. A file or folder that cannot be read looks empty, so a run that has met one has
-    /// no result.
+    /// Checks that no read has failed. An unreadable file or folder looks empty to the program, so the result of such a
+    /// run is invalid.
     ///
     /// # Errors
     /// The first such path, with the reason.
@@ -278,6 +278,7 @@ mod tests {
             fs::write(path(name), text).unwrap();
             Disk::default().answers_to(&first.questions()).hash() == first.hash()
         };
+        // Each change writes a text to a file. Nobody has asked for `other`, and the third change undoes the second.
         let changes = [("other", ""), ("read", "b"), ("read", "a"), ("missing", "")];
         assert_eq!(changes.map(|(name, text)| is_same_with(name, text)), [true, false, true, false]);
     }

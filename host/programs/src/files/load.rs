@@ -63,7 +63,7 @@ impl Files {
         Ok(())
     }
 
-    /// Replaces the end of a file that raftbox provides, unless the user or the program has changed it.
+    /// Replaces the text `old` at the end of a provided file by `new`. Does nothing if the file ends differently.
     pub(crate) fn replace_provided(&mut self, path: &str, old: &str, new: &str, now: Nanos) {
         let Ok(ResolvedPath { inode: Some(inode), .. }) = self.find(ROOT, path.trim_start_matches('/'), true) else {
             return;

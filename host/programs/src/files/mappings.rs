@@ -32,11 +32,13 @@ pub(crate) struct Mapping {
     pub(crate) offset: usize,
     /// Whether the program has asked for a larger mapping than fits into memory, so that only its start is mapped.
     pub(crate) is_truncated: bool,
-    /// The further bytes of the file that the program has mapped, if their addresses overlap those of other mappings.
+    /// The file offsets that the program has mapped beyond `file_range()`, and that have no memory. Usually empty.
     pub(crate) tail: Range<usize>,
     /// Whether the file has data in its tail.
     pub(crate) is_outgrown: bool,
+    /// Whether the program may write to it (`PROT_WRITE`).
     pub(crate) writes: bool,
+    /// Whether its stores reach the file (`MAP_SHARED`).
     pub(crate) is_shared: bool,
     /// The bytes of the file that have changed since they were copied.
     pub(crate) stale: Vec<Range<usize>>,
@@ -132,7 +134,8 @@ impl Mappings {
         self.all.iter().filter(move |mapping| mapping.pid == pid && !mapping.tail.is_empty())
     }
 
-    /// Lets the tail of the mapping at the start of some addresses reach to their end. Returns its file and that tail.
+    /// Gives the mapping that begins at `addresses.start` a tail up to `addresses.end`. Returns its file, and the file
+    /// offsets of that tail.
     pub(crate) fn set_tail(&mut self, pid: u32, addresses: Range<usize>) -> Option<(InodeId, Range<usize>)> {
         let mapping = self.all.iter_mut().find(|one| one.pid == pid && one.addresses.start == addresses.start)?;
         mapping.tail = mapping.file_range().end..mapping.offset + addresses.len();

@@ -61,7 +61,7 @@ impl DirectoryChange {
     }
 }
 
-/// A line of the file: the boot, the number of the line, and the change.
+/// A line of the journal: the number of the boot that wrote it, the number of the line, and the change.
 type Line = (u32, u64, DirectoryChange);
 
 /// The state of the journal during one boot.
@@ -78,8 +78,11 @@ pub(crate) struct Journal {
 impl Journal {
     /// Reads the journal at a boot, and applies it to the program's files.
     ///
-    /// `mode_overrides` replaces the mode that a line leaves, by the number of that line. The folders of a line existed
-    /// when it was written. So they are created if they are missing, for example because this boot lacks a mount.
+    /// `mode_overrides` maps the number of a line to the mode that its file or folder must have after it. So a new file
+    /// keeps the mode of a later `chmod`, even if a crash has lost the line of that `chmod`.
+    ///
+    /// The parent folders in a line existed when it was written. So they are created if they are missing, for example
+    /// because this boot lacks a mount.
     pub(crate) fn read(
         boot: u32,
         bytes: &[u8],
@@ -102,7 +105,8 @@ impl Journal {
                 journal.last_file = journal.last_file.max(*file);
             }
 
-            // A change fails only if its file has come from a mount that this boot lacks. The audit checks the result.
+            // A change fails only if its file came from a mount that this boot lacks. So errors are ignored here, and
+            // `engine::audit` checks afterwards that nothing is lost.
             if !quirks.boot_can_lose_files {
                 files.create_parents(&change);
             }

@@ -50,7 +50,7 @@ pub(crate) struct PipeEnd {
     pub(crate) blocks: AtomicBool,
 }
 
-/// The pipes of files. Each loses its bytes with its last end.
+/// The named pipes (FIFOs), by their inodes. A pipe loses its bytes when its last end is closed.
 #[derive(Debug, Default)]
 pub(crate) struct NamedPipes(BTreeMap<InodeId, Weak<Mutex<Pipe>>>);
 
@@ -136,7 +136,8 @@ impl PipeEnd {
         }
     }
 
-    /// Adds an event of inotify, unless the pipe has `max_len` bytes. Then it ends with one `overflow_record` instead.
+    /// Appends an inotify event. If the pipe already has `max_len` bytes, it drops the event and appends
+    /// `overflow_record`, unless that is the last record already.
     pub(super) fn enqueue(&self, record: &[u8], max_len: usize, overflow_record: &[u8]) {
         let bytes = &mut self.lock().bytes;
         if bytes.len() < max_len {

@@ -81,7 +81,7 @@ pub(crate) struct Watches {
     watchers: Vec<Watcher>,
     /// The number of renames so far.
     rename_count: u32,
-    /// Whether watches behave as on Linux. The quirk `basic_inotify` turns this off.
+    /// Whether watches behave as on Linux. Only saved runs of old releases turn this off (`basic_inotify`).
     pub(crate) are_like_linux: bool,
 }
 
@@ -181,7 +181,7 @@ impl Files {
         self.watches.send(inode, self.event_mask(inode, event), 0, "");
     }
 
-    /// Reports that a name has come or gone.
+    /// Reports to the watches of a folder that a name in it was created or removed.
     pub(super) fn notify_name_change(&self, resolved: &ResolvedPath, inode: InodeId, event: u32) {
         self.watches.send(resolved.folder, self.event_mask(inode, event), 0, &resolved.name);
     }

@@ -75,7 +75,7 @@ impl ProcessEntry {
     }
 }
 
-/// The events of a round.
+/// The children that were started during a round, and whether the processes have only waited.
 #[derive(Default)]
 pub(crate) struct Round {
     pub(crate) spawns: Vec<Spawn>,
@@ -107,6 +107,7 @@ pub(crate) struct Family {
 impl Family {
     /// Creates a family of one process.
     pub(crate) fn new() -> Self {
+        // The test leads its own process group. Its parent has pid 2, and is not in the table.
         let by_pid = [(FIRST_PID, ProcessEntry::new(FIRST_PID - 1, FIRST_PID))].into();
         Self { by_pid, spawn_count: 0, running: 0, round: Round::default(), unix_socket_ports: BTreeMap::new() }
     }

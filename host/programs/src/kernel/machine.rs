@@ -196,7 +196,7 @@ pub(crate) trait Machine: Any + Send {
     /// Records a census, with the figures that only the machine knows.
     fn record_census(&mut self, _files: &mut Files, _census: Census) {}
 
-    /// Returns the operations that the scenario has asked the built-in client for since the last call.
+    /// Returns the *orders* since the last call: operations that the scenario asks the built-in client to send.
     fn take_orders(&mut self) -> Vec<Order> {
         Vec::new()
     }

@@ -1,7 +1,9 @@
-//! A *companion*: a module that runs beside a native program, on its machine. The user's adapter is one.
+//! A *companion*: a WebAssembly module that runs on the machine of a *native program*, which is Rust code of the host.
+//! An example is the user's adapter, which translates the built-in client's operations for the servers.
 //!
 //! The two processes share the kernel, and talk over the machine's own TCP, which takes no time and has no faults. The
-//! simulator sees one program. So only the native program ends a turn, and it lets the companion run before and after:
+//! simulator sees one program, which runs in *turns*: from an input until it waits. Only the native program ends a
+//! turn, and it lets the companion run before and after:
 //!
 //! ```text
 //! native program   sends a request, and waits
@@ -51,7 +53,7 @@ impl Companion {
             start(process).await
         });
 
-        // The first round of a new kernel has a wait that nobody has asked for.
+        // A new kernel's first round counts as a wait until time 0. Discard it, or the machine would wake at once.
         native.kernel.family.end_round();
         Self { name, execution, report: String::new(), is_panicking: false, end: None }
     }

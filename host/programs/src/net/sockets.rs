@@ -11,8 +11,8 @@
 //! Unix   has its underlying socket from the start
 //! ```
 //!
-//! A socket's address is its [`Name`], as in `getsockname`. A *parcel* is the number of the descriptors that travel
-//! with a message on a Unix socket.
+//! A socket's address is its [`Name`], as in `getsockname`. A message on a Unix socket can carry descriptors. The
+//! kernel keeps those as a *parcel*, and the message has only the ID of that parcel.
 //!
 //! | file | contents |
 //! |---|---|
@@ -113,6 +113,7 @@ pub(super) struct Table {
 impl Table {
     /// Whether a socket is one of this table.
     pub(super) fn owns(socket: SocketId) -> bool {
+        // Of the two highest bits, only `TABLE_BIT` is set.
         socket.0 >> 30 == 1
     }
 

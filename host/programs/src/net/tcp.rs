@@ -10,10 +10,10 @@
 //!
 //! Some things differ from Linux, so that a run needs few datagrams:
 //!
-//! - Segments have up to 64 KiB, unless the seed cuts them. A retransmitted one is never cut. The writes of one turn
-//!   travel together.
+//! - Segments have up to 64 KiB. Some seeds cut new data into smaller ones, but never a retransmission. The writes of
+//!   one turn travel together.
 //! - An acknowledgement waits up to 150 ms for data that it can travel with.
-//! - A sign of life from the other end puts off the next keepalive probe, whoever sent the first one.
+//! - Any segment from the other end postpones the next keepalive probe, also a probe of that end.
 //! - There is no congestion control: only the buffers limit a sender. That of the receiver has 64 KiB and grows to
 //!   6 MiB, that of the sender has 85 KiB and grows to 4 MiB.
 //! - Between two sockets of the machine nothing takes time, and nothing is lost. So there are no timers.
@@ -140,7 +140,7 @@ pub(crate) struct Sockets {
 
     /// The connections that were closed lately.
     time_waits: BTreeMap<Route, TimeWait>,
-    /// The times at which those are forgotten.
+    /// The time at which each entry of `time_waits` expires, the earliest first.
     expiries: VecDeque<(Nanos, Route)>,
     /// The next timer of each connection that has one.
     timers: BTreeSet<(Nanos, SocketId)>,

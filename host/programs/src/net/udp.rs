@@ -261,6 +261,7 @@ mod tests {
             other.read(server, 4),
             Ok((Address { ip: one.own_ip, port: *EPHEMERAL_PORTS.start() }, b"hell".to_vec()))
         );
+        // Each datagram takes 5 + 768 bytes, so the buffer has accepted 276. One of them was read above.
         assert_eq!(std::iter::from_fn(|| other.read(server, 9).ok()).count(), 275, "the buffer was full");
     }
 

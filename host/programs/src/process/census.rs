@@ -9,9 +9,9 @@ use raftbox_observe::source::Frame;
 use raftbox_sim::engine::wasmtime::Unwinder;
 use std::collections::BTreeMap;
 
-/// Reading a stack is slow, and many servers open a connection for each message. So after this many descriptors, only
-/// those with at least this number get a line. A new descriptor has the lowest free number, so each larger leak gets
-/// there.
+/// The first this many descriptors of a process all get a source line. After that, only a descriptor whose number is at
+/// least this high gets one. Reading a stack is slow, and many servers open a connection for each message. A new
+/// descriptor has the lowest free number, so any large leak reaches such numbers.
 const DESCRIPTORS_WITH_LINE: u32 = 32;
 
 /// The state of a server's census.
@@ -22,8 +22,9 @@ pub(crate) struct CensusTaker {
     pub(crate) is_answered_by_program: bool,
     /// Whether the simulator has asked for a census, and the program does not know that yet.
     pub(crate) is_due: bool,
-    /// The line that has created each descriptor and each thread. An entry stays until its number is used again.
+    /// The line that has created each descriptor, by its number. An entry stays until that number is used again.
     pub(crate) descriptor_lines: BTreeMap<u32, Option<String>>,
+    /// The same for each thread, by its ID.
     pub(crate) thread_lines: BTreeMap<u32, Option<String>>,
     /// The line that has started each goroutine that the program has reported.
     pub(crate) goroutine_lines: Vec<Option<String>>,

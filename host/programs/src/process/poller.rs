@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The interests of a process. Each is reported once.
 #[derive(Default)]
 pub(crate) struct Poller {
-    /// The descriptors that the program has added. Programs built for earlier versions of the schedule add none.
+    /// The descriptors that the program has added, as with `EPOLL_CTL_ADD`. Programs that old releases built add none.
     added: BTreeSet<u32>,
     /// Each interest, with the token that identifies it to the program.
     armed: BTreeMap<Interest, u32>,

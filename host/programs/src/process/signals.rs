@@ -48,12 +48,12 @@ pub(crate) struct Signals {
     ignored: BTreeSet<u8>,
     /// Whether the program has ever asked for SIGCHLD. Otherwise the end of a child does not wake it.
     has_child_handler: bool,
-    /// The signals that wait for SIGCONT, while the process is stopped.
+    /// `Some` while the process is stopped, with the signals that it gets after SIGCONT.
     held: Option<Vec<u8>>,
 }
 
 impl Signals {
-    /// Sets whether the program ignores a signal. It makes this call also when it asks for one.
+    /// Sets whether the program ignores a signal. A program also calls this, with `false`, when it installs a handler.
     pub(crate) fn ignore(&mut self, signal: u8, ignores: bool) {
         self.has_child_handler |= signal == SIGCHLD;
         if ignores {

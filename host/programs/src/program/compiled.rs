@@ -42,8 +42,8 @@ impl<'a> Source<'a> {
         let pauses_loops = call_sites.is_some() || calls::loops::is_used_by(bytes);
         let is_go = call_sites.is_none() && go_stacks::is_go(bytes);
 
-        // A Go program that pauses no loops comes from an old release, or from plain Go. Nobody edits it through
-        // raftbox.
+        // A Go program that pauses no loops was built by an old release, or without raftbox. It will not be rebuilt
+        // after edits, so splitting it would save nothing.
         let go_module = if is_go && pauses_loops { GoModule::read(bytes) } else { None };
         Self { bytes, hash: xxh3_128(bytes), call_sites, pauses_loops, is_go, go_module }
     }
@@ -86,7 +86,8 @@ impl<'a> Source<'a> {
             None => Engine::new(&kind.config())?,
         };
 
-        // A base has the imports of another program, which another version of raftbox may lack.
+        // The cache keys of Go code include raftbox's version and the sources of its rewrites. A cached base has the
+        // imports of another program, which another version of raftbox may lack.
         let rewriting = if self.is_go { [env!("CARGO_PKG_VERSION"), split::SOURCES].concat() } else { String::new() };
         let cache = ModuleCache::new(&engine, folder, &rewriting);
         let layout = match split {

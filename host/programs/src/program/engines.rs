@@ -53,7 +53,7 @@ pub(super) enum Form {
     Threads,
     /// A Go program whose loops pause, in one module.
     WholeGo,
-    /// The same, [split] into three modules.
+    /// The same, [split] into three modules so that later builds can reuse its machine code.
     SplitGo,
 }
 
@@ -140,8 +140,8 @@ mod tests {
     use super::*;
     use crate::{Ending, Program, Schedule, Settings};
 
-    /// Passes for Go. It traps unless its data, its zeros and its size are those of a new instance, and then changes
-    /// all three.
+    /// A module that counts as Go because of its section `go:buildid`. It traps unless its memory is fresh: 2 pages, an
+    /// `a` (97) at address 8, and a zero at 150000. Then it overwrites all memory, to spoil it for the next instance.
     const SPOILER: &str = r#"(module (@custom "go:buildid" "") (memory (export "memory") 2) (data (i32.const 8) "a")
         (global (mut i32) (i32.const 0)) (global (mut i64) (i64.const 0)) (global (mut i64) (i64.const 0))
         (func (export "_start")

@@ -88,6 +88,7 @@ mod tests {
     /// it would change saved runs.
     #[test]
     fn a_sample_costs_the_fuel_of_earlier_releases() {
+        // Only `Plain`, whose loops never pause, pays for the 200 copied bytes.
         assert_eq!(fuel_of_sample(Compiler::Optimizing, Form::Plain), 295);
         assert_eq!(fuel_of_sample(Compiler::Optimizing, Form::WholeGo), 95);
         assert_eq!(fuel_of_sample(Compiler::Baseline, Form::WholeGo), 95);

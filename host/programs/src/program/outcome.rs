@@ -29,10 +29,11 @@ pub struct Outcome {
     pub interruptions: interrupt::Report,
     /// The source lines of the loops that were paused, because they never wait.
     pub loops: std::collections::BTreeSet<String>,
-    /// The verdicts on the states that its Raft nodes have reported, each with the name of its test if that is known.
+    /// The results of checking the states that its Raft nodes have reported. Each has the name of its test, or an empty
+    /// string if that is unknown.
     pub raft: Vec<(String, raftbox_check::facts::JudgedFacts)>,
-    /// The limits of the machine that it has reached, each with the names of the tests in that instance, if they are
-    /// known.
+    /// The limits of the simulated machine that it has reached. Each has the names of the tests in that instance,
+    /// joined by `", "`, or an empty string if they are unknown.
     pub limits: Vec<(String, MachineLimit)>,
     /// The number of earlier runs that this one replaces, because they failed only after raftbox had paused a loop.
     pub excused: u64,
@@ -49,8 +50,8 @@ impl Outcome {
         Self { ending, output, ..Self::default() }
     }
 
-    /// Adds the time, the memory, the loops and the Raft nodes of another instance of the same program, which has run a
-    /// test.
+    /// Adds the time, memory, loops, limits and Raft results of another instance of the same program. `test` names the
+    /// tests that this other instance has run.
     pub fn add(&mut self, other: &Self, test: &str) {
         self.raft.extend(other.raft.iter().map(|(_, judged)| (test.to_owned(), judged.clone())));
         self.limits.extend(other.limits.iter().map(|(_, limit)| (test.to_owned(), *limit)));

@@ -61,8 +61,8 @@ pub(super) fn run(
     }
 }
 
-/// Runs each process until it waits, and removes the children that exit. Returns any other end, which is that of the
-/// test.
+/// Runs each process until it waits, and removes the children that exit. Returns `Some` if the run is over: the test
+/// has ended, or a child has ended in another way than by an exit.
 fn run_round(running: &mut Vec<Running>) -> Result<Option<Ended>, ProgramError> {
     let mut index = 0;
     while let Some(Running { execution, is_child }) = running.get_mut(index) {

@@ -96,8 +96,8 @@ impl Tiers {
             if whole.bytes_to_compile() == 0 {
                 return Ok(Self::starting_with(whole.compile()?, upgrades, source, cache));
             }
-            // The whole module spares the work on the split one. A quarter of that work counts as lost, because an edit
-            // could reuse it.
+            // Compiling the whole module makes optimising the split one unnecessary, so subtract that work. Subtract
+            // only three quarters of it, because the split code could also be reused after an edit.
             let extra_bytes = whole.bytes_to_compile().saturating_sub(bytes_to_optimize * 3 / 4);
             upgrades.push(Upgrade::new(Tier::Whole, WHOLE_BREAK_EVEN_PER_BYTE * extra_bytes as u64));
         }
@@ -150,7 +150,8 @@ impl Tiers {
         self.upgrade_if_worth(total.saturating_sub(self.instructions_at_forecast.load(Ordering::Relaxed)));
     }
 
-    /// Takes the forecast of a search. It begins with a call in which no seed has started.
+    /// Estimates the remaining instructions of a search from its progress, and upgrades if that pays. A call with
+    /// `started_seeds` of 0 marks the start of a search.
     pub(super) fn forecast(self: &Arc<Self>, started_seeds: u64, remaining_seeds: u64) {
         self.instructions_at_forecast.store(self.instructions(), Ordering::Relaxed);
         let in_search = self.instructions().saturating_sub(self.instructions_before_search.load(Ordering::Relaxed));
@@ -162,11 +163,11 @@ impl Tiers {
 
     /// Starts the upgrade to the fastest code that pays for this many instructions.
     ///
-    /// It has a thread of its own, and the command does not wait for it at its end. A single process that outlasts it
-    /// leaves optimised code in the cache for the next run.
+    /// The upgrade compiles on a thread of its own, and raftbox does not wait for that thread when it exits. If it
+    /// finishes in time, the cache has the optimised code for the next run, even if no process of this run uses it.
     #[allow(clippy::disallowed_methods, reason = "a seed gives the same run with both compilers")]
     fn upgrade_if_worth(self: &Arc<Self>, instructions: u64) {
-        // After one upgrade, a whole module spares no other work. It must then repay all its time.
+        // Once an upgrade has started, the whole module saves no other compilation. It must then repay its full cost.
         let has_upgraded = self.upgrades.iter().any(Upgrade::has_started);
         let min_break_even = if has_upgraded { WHOLE_BREAK_EVEN_PER_BYTE * self.code_bytes as u64 } else { 0 };
         let is_due =

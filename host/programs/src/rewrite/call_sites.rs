@@ -20,7 +20,7 @@ use wasmtime::{FrameInfo, WasmBacktrace};
 
 /// The name of their section.
 pub(crate) const SECTION: &str = "raftbox.places";
-/// This bit in a site's number marks the first point after that call has returned.
+/// This bit in a site's number marks the first possible interruption after the call at that site has returned.
 pub(crate) const AFTER: u32 = 1 << 31;
 /// The most lines of a stack.
 const LINES_MAX: usize = 12;
@@ -66,7 +66,7 @@ pub(crate) struct CallSites {
     /// The function of each site, as the index of a text. Modules of release 0.1.3 have none.
     #[serde(default)]
     functions: Vec<usize>,
-    /// The calls in the user's own code, sorted: a function, an offset in it, and a site.
+    /// The calls in the user's own code, sorted. Each is the index of a function, an offset in it, and a site's number.
     pub(crate) calls: Vec<[u32; 3]>,
     /// Whether the module has the loops of [`check_fuel`](super::check_fuel). Those of releases up to 0.1.5 have none.
     #[serde(default)]

@@ -220,7 +220,8 @@ mod tests {
     const TEST: &str = r#"i32.eqz (@metadata.code.branch_hint "\01") br_if 0 local.get 0"#;
     const RARE: &str = r#"(@metadata.code.branch_hint "\00")"#;
 
-    /// A module with an import, and a function with this code before its table. Its first part has the other code.
+    /// Returns a module whose function has a dispatch on local 0. `head` opens it: `loop` as in Go, or `block` for
+    /// none. `test` stands before the table, and `code` is part 0.
     fn module(head: &str, test: &str, code: &str) -> Vec<u8> {
         let table = format!("{head} block block block local.get 0 {test} br_table 0 1 2 2 end");
         let function = format!("(func (param i32 i32) {table} {code} end nop end end)");
@@ -230,8 +231,11 @@ mod tests {
 
     #[test]
     fn only_a_jump_to_an_open_block_changes() {
+        // Inside this `if`, `br 3` goes to the loop, `br 2` to part 2, and `br 1` to part 1.
         let jump = |part, local, depth| format!("local.get 1 if i32.const {part} local.set {local} br {depth} end");
         let reopened = "local.get 1 if block block i32.const 0 local.set 0 br 5 end end end".into();
+        // These stay as they are: a backward jump, an unknown part, another local, a branch that is not to the loop,
+        // and a backward jump from inside new blocks.
         let same =
             [jump(0, 0, 3), jump(7, 0, 3), jump(2, 1, 3), jump(1, 0, 2), reopened].map(|code| (code.clone(), code));
         for (before, after) in same.into_iter().chain([1, 2].map(|part| (jump(part, 0, 3), jump(part, 0, part)))) {

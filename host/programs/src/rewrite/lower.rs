@@ -80,7 +80,8 @@ struct Lowering<'a> {
     function_index: u32,
     /// For some instructions, by their offsets in the old module: their offsets in the new bodies of their functions.
     new_offsets: &'a mut BTreeMap<usize, usize>,
-    /// The role of a debugger's build, if it has a [guide](crate::guide).
+    /// In a debugger's build: whether it records its thread switches, or repeats those of another build. See
+    /// [guide](crate::guide).
     role: Option<Role>,
 }
 
@@ -119,7 +120,8 @@ impl Lowering<'_> {
         opcode: u8,
         memory_offset: &[u8],
     ) -> LowerResult {
-        // The allocator takes a lock in C, and an optimiser removes some allocations. So those are no steps.
+        // A debugger matches two builds by counting their *steps*: atomic instructions and polls. The allocator's lock
+        // in C is no step, because an optimiser removes some allocations.
         let mut preemptible = self.survey.preemptible(old_offset);
         if self.survey.is_rust(self.function_index) || preemptible != Preemptible::Never {
             self.report_step(function)?;
@@ -337,8 +339,8 @@ pub fn lower(bytes: &[u8], workspace: &Workspace) -> Result<Vec<u8>, ProgramErro
     lower_for_debugger(bytes, workspace, None, &mut BTreeMap::new())
 }
 
-/// Does the same, for a build with this `role`. Each key of `new_offsets` is the offset of an instruction in `bytes`,
-/// and gets the offset of that instruction in the rewritten body of its function.
+/// Does the same, for a build with this `role`. Each key of `new_offsets` is the offset of an instruction in `bytes`.
+/// This function sets its value to the offset of that instruction in the rewritten body of its function.
 ///
 /// # Errors
 /// As for [`lower`].

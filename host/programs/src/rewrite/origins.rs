@@ -13,7 +13,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-/// The libraries for threads and tasks. Each call into one is a single step. A `*` stands for any rest of the name.
+/// The libraries for threads and tasks. A call into one is a single point. A `*` stands for any rest of the name.
 const LIBRARIES: [&str; 14] = [
     "async-channel",
     "async-lock",
@@ -30,7 +30,7 @@ const LIBRARIES: [&str; 14] = [
     "rayon*",
     "tokio*",
 ];
-/// The packages that get no points of interruption, because those would only dilute the search. Most of them log.
+/// The packages that get no points, because interruptions there would only distract from real races. Most of them log.
 const QUIET_PACKAGES: [&str; 10] = [
     "bytes",
     "env_logger",

@@ -22,7 +22,7 @@ use wasm_encoder::{BlockType, CodeSection, CustomSection, Encode as _, EntityTyp
 use wasm_encoder::{InstructionSink, Module, TypeSection, ValType};
 use wasmparser::{FuncType, FunctionBody, Operator, Parser, Payload, TypeRef};
 
-/// The number of a call that passes three locals of the probe before it.
+/// Stands in place of a probe's number in a follow-up call, which passes three more locals of the preceding probe.
 pub const MORE_LOCALS: u32 = u32::MAX;
 
 /// A value that a probe passes to the host, as 64 bits.
@@ -282,6 +282,7 @@ impl BodyWriter {
             return;
         }
 
+        // The one other instruction whose fuel comes back is the `if`.
         self.write_call(probe.number, probe.operands, 1);
         self.sink().if_(BlockType::Empty);
         for locals in probe.locals.chunks(3) {
@@ -298,6 +299,7 @@ impl BodyWriter {
         let mut instructions = Vec::from_iter(operands.into_iter().flat_map(|operand| self.push_as_i64(operand)));
         instructions.push(Instruction::Call(self.import_index));
 
+        // The 2 counts the constants for the number and the fuel.
         let fuel = i32::try_from(2 + instructions.len() + other_count).expect("a probe is short");
         self.sink().i32_const(number.cast_signed()).i32_const(fuel);
         for instruction in instructions {

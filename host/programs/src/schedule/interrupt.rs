@@ -21,7 +21,7 @@
 //! |---|---|
 //! | `late` | interruptions during which time passes |
 //! | `sites` | gives each call site a *key*, which stays the same when an edit moves or renames the code |
-//! | `story` | the steps around each interruption |
+//! | `story` | records the *story* for the user: the uses of locks and channels around each interruption |
 //! | `table` | a hash table whose order cannot affect a run |
 
 mod late;
@@ -51,10 +51,10 @@ const DEMOTION_POINTS: u64 = 500;
 /// The object of a point that has none.
 const NO_OBJECT: u64 = 0;
 
-/// The action of a thread that returns to a library. A story has it only with an interruption.
+/// The action of a thread that returns from the user's code to a library. The story shows it only if it is interrupted.
 pub(crate) const RETURN: &str = "return";
 
-/// The start of the actions of Go on files.
+/// The prefix of each action of Go on a file.
 pub const FILE_CALL: &str = "os.";
 
 /// The options of a caller for one run.
@@ -75,9 +75,9 @@ pub struct InterruptOptions {
 pub struct Report {
     /// The call sites that were reached and interrupted, and the orders in which two tasks have used an object.
     pub covered: BTreeSet<Covered>,
-    /// The points with an interruption, if the plan asks for them.
+    /// The points with an interruption, if `lists_points` asks for them.
     pub points: Vec<PointId>,
-    /// The steps around each interruption, if the plan asks for them.
+    /// The steps around each interruption, if `records_story` asks for them.
     pub story: Vec<StoryStep>,
     /// Whether a thread has made a call on a file or a socket while another one could run.
     pub has_contended_calls: bool,
@@ -118,7 +118,7 @@ struct Task {
     point_count: u64,
     /// The number of draws that [`Strategy::Priorities`] has made for it.
     draw_count: u64,
-    /// The number of points of the run up to which it has a low priority.
+    /// It has a low priority until `Interrupter::point_count` reaches this number.
     demoted_until: u64,
 }
 
@@ -475,7 +475,9 @@ impl Interrupter {
 mod tests {
     use super::*;
 
-    /// The interruptions of one goroutine that passes 40 call sites, each with the object that `object` gives it.
+    /// Lets goroutine 7 pass the call sites 1 to 40, and returns those at which it is interrupted. `object` maps a site
+    /// to its object. `choice` names a strategy (`1/1` is each point), or lists points as `TASK:NUMBER`. If it is
+    /// empty, the seed chooses.
     fn interrupted(choice: &str, seed: u64, is_contended: bool, object: fn(u64) -> u64) -> Vec<u64> {
         let plan = InterruptOptions { choice: choice.parse().ok(), lists_points: true, ..InterruptOptions::default() };
         let mut interrupter = Interrupter::new(&plan, Strategy::of(seed), Nanos::ZERO, seed, Sites::new(false));

@@ -164,8 +164,9 @@ impl Loops {
 mod tests {
     use super::*;
 
-    /// Returns the milliseconds of the pauses of a loop with these millions of instructions, `work` in each round, and
-    /// a timer in some seconds.
+    /// Runs a loop of `millions` million instructions, `work` in each round, and returns the milliseconds of its
+    /// pauses. The next timer is `timer` seconds away. Only the rules of release 0.1.4 look at `timer` and
+    /// `reads_clock`.
     fn paused(schedule: Schedule, millions: u64, work: u64, timer: u64, reads_clock: bool) -> u64 {
         let mut loops = Loops::default();
         let mut now = 0;
@@ -184,12 +185,14 @@ mod tests {
     #[test]
     fn work_beyond_the_head_start_costs_its_time_whatever_the_timers_are() {
         for timer in [0, 600] {
+            // The head start is 20 s. The third loop costs only 21 s, because a round costs at most 100 µs.
             let paused_millis = |millions, work| paused(Schedule::USUAL, millions, work, timer, true);
             assert_eq!(
                 [paused_millis(20_000, 50_000), paused_millis(22_000, 50_000), paused_millis(210_000, 1_000_000)],
                 [0, 2_000, 1_000]
             );
         }
+        // A server has a head start of 4 s.
         assert_eq!(paused(Schedule::for_cluster(0), 6_000, 50_000, 0, true), 2_000);
         assert_eq!(paused(Schedule { loop_pause: 0, ..Schedule::USUAL }, 22_000, 50_000, 0, true), 0);
     }

@@ -108,7 +108,8 @@ impl Thread {
         self.slices <= BUSY_SLICES || self.points.is_multiple_of(BUSY_POINT_INTERVAL)
     }
 
-    /// Ends a slice. Returns whether the thread has worked through all of it: its first one can contain a wait.
+    /// Ends a slice. Returns whether the thread has run for the whole slice without blocking. That is not so for the
+    /// first slice that ends after a wait.
     pub(crate) fn end_slice(&mut self) -> bool {
         self.slices = self.slices.saturating_add(1);
         self.slices > 1
@@ -144,7 +145,7 @@ pub(crate) struct Threads {
     /// The number of times that time has passed while all threads waited.
     pub(crate) idle_periods: u64,
 
-    /// The first thread that has reached a point, and whether another one has too.
+    /// The first thread that has reached a point.
     first_at_point: Option<ThreadId>,
     have_two_reached_points: bool,
     /// The report on a deadlock or a timeout, once it has begun.

@@ -91,6 +91,7 @@ impl<'a> GoModule<'a> {
             }
         }
 
+        // Custom sections, which have the ID 0, can be anywhere.
         section_ids.retain(|id| *id != 0);
         if section_ids != SECTIONS || module.entry >= body_count {
             return None;

@@ -52,6 +52,7 @@ pub(super) fn for_each(
     visit: &mut dyn FnMut(Instruction, Range<usize>) -> Option<()>,
 ) -> Option<()> {
     let mut reader = Reader { body, offset: 0 };
+    // Skip the locals. Each group is a count and a type, which must be `f64`, `f32`, `i64` or `i32` (0x7c to 0x7f).
     let groups_of_locals = reader.index()?;
     for _ in 0..groups_of_locals {
         reader.index()?;
@@ -146,6 +147,7 @@ impl Reader<'_> {
             // `i64.const`.
             0x42 => {
                 let value = self.leb128()?;
+                // The sign of a LEB128 number is bit 6 of its last byte.
                 let is_negative = self.body[self.offset - 1] & 0x40 != 0;
                 if !is_negative {
                     found = Some(Instruction::Address(value));

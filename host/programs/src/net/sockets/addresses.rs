@@ -45,8 +45,8 @@ impl Stack {
         }
     }
 
-    /// Fails if another socket has an address, and the two may not share it. Fails with `NotSupported` if Linux would
-    /// spread the connections or datagrams over both.
+    /// Fails if another socket is bound to this address, and the two may not share it. Fails with `NotSupported` if
+    /// Linux would spread the connections or datagrams over both.
     fn check_sharing(&self, socket: &Socket, address: Address) -> SyscallResult {
         if address.port == 0 {
             return Ok(());
@@ -100,6 +100,7 @@ impl Stack {
             (State::Unix(unix), Name::Unix(path)) => self.table.unix.bind(unix, path),
             (State::New, name) => {
                 let address = socket.parse_name(&name, Errno::AddressNotAvailable)?;
+                // `::` covers IPv4 too, unless the socket has `IPV6_V6ONLY`.
                 let ip = if address.ip == ANY_V6 { socket.wildcard() } else { address.ip };
                 self.bind_ip(id, Address { ip, ..address }).map(drop)
             }

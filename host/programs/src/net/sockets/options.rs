@@ -45,7 +45,7 @@ const IP_TTL: Key = (SOL_IP, 2);
 const IPV6_UNICAST_HOPS: Key = (SOL_IPV6, 16);
 pub(super) const IPV6_V6ONLY: Key = (SOL_IPV6, 26);
 
-/// The options that end a call that blocks.
+/// The options that set a time limit for a blocking receive or send.
 pub(crate) const TIMEOUTS: [Key; 2] = [SO_RCVTIMEO, SO_SNDTIMEO];
 /// The options that are on or off.
 const BOOLEAN_OPTIONS: [Key; 6] = [SO_REUSEADDR, SO_BROADCAST, SO_KEEPALIVE, SO_REUSEPORT, TCP_NODELAY, IPV6_V6ONLY];
@@ -106,6 +106,7 @@ impl Socket {
             IP_TTL | IPV6_UNICAST_HOPS => 64,
             _ => 0,
         };
+        // A default is one word, padded with zeros to the length of the option.
         self.options.get(&key).cloned().unwrap_or_else(|| encode_words(&[default, 0, 0, 0][..min_len(key) / 4]))
     }
 
@@ -150,7 +151,8 @@ impl Stack {
         Ok(())
     }
 
-    /// Passes the options to a new underlying socket. That has Go's defaults, so three of Linux's are passed too.
+    /// Passes the options to a new underlying socket. That socket starts with Go's defaults, which differ from Linux's
+    /// in three options. So those three are always passed.
     pub(super) fn apply_options(&mut self, id: SocketId) -> SyscallResult {
         let keys =
             Vec::from_iter(self.socket(id)?.options.keys().copied().chain([TCP_NODELAY, TCP_KEEPIDLE, TCP_KEEPINTVL]));

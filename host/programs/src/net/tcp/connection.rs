@@ -73,10 +73,12 @@ pub(super) struct Connection {
     must_probe: bool,
     /// The most unacknowledged bytes to send again, if a retransmission is due.
     retransmit_len: Option<u64>,
-    /// Everything before this position was sent before the last timeout. It is sent again step by step.
+    /// The bytes before this position were in flight at the last timeout, and count as lost. Each acknowledgement below
+    /// it causes the retransmission of the next segment.
     lost_until: u64,
-    /// The position and the time of the last retransmission for a gap that the other end has reported.
+    /// The position of the last *fast retransmission*, which fills a gap that the other end has reported.
     fast_retransmitted: u64,
+    /// The time of that fast retransmission.
     fast_retransmit_at: Nanos,
 
     retransmit_timer: RetransmitTimer,
@@ -91,10 +93,11 @@ pub(super) struct Connection {
     last_ack_sent: u64,
     /// When the other end last gave a sign of life.
     last_heard_at: Nanos,
-    /// The probes since then, and the time of the latest one.
+    /// The number of keepalive probes since then.
     unanswered_probes: u32,
+    /// The time of the latest keepalive probe.
     last_probe_at: Nanos,
-    /// The clock of the other end at that sign of life.
+    /// The timestamp in the other end's latest segment. This end echoes it, so that the other can measure a round trip.
     peer_clock: u32,
 }
 
@@ -272,6 +275,7 @@ impl Connection {
         self.was_open = true;
         self.event = self.is_outgoing.then_some(ConnectionEvent::Connected);
         self.note_sign_of_life(segment, now);
+        // Position 1 acknowledges only the `SYN`.
         self.receive_ack(segment, 1, now);
     }
 
@@ -299,6 +303,7 @@ impl Connection {
         // A repeated `SYN` shows that the answer to the first one was lost.
         if segment.has(SYN) {
             if self.state == State::SynReceived {
+                // Send the `SYN+ACK` again, which has no bytes.
                 self.retransmit_len = Some(0);
             } else {
                 self.must_ack = true;
@@ -333,8 +338,9 @@ impl Connection {
         false
     }
 
-    /// Takes a reset, with the last bytes before it. If it has overtaken other bytes, it waits for them. They can be
-    /// lost, though: then an acknowledgement brings another reset, which does not wait.
+    /// Takes a reset, which can carry the last bytes of the stream. If it has overtaken earlier bytes, it takes effect
+    /// only when they arrive. If they are lost, this end's next acknowledgement provokes a second reset at the expected
+    /// position, which takes effect at once.
     fn receive_reset(&mut self, segment: &Segment, position: u64, now: Nanos) {
         if (self.incoming.next..=self.incoming.next + self.incoming.window()).contains(&position) {
             self.incoming.insert(position, &segment.bytes, false);

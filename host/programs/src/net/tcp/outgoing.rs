@@ -13,7 +13,7 @@ use std::collections::VecDeque;
 
 /// The most bytes of a segment.
 pub(super) const SEGMENT_BYTES_MAX: usize = 1 << 16;
-/// A shorter segment waits for more room at the receiver, if more bytes wait behind it: the usual payload on Ethernet.
+/// The usual payload on Ethernet. If the window is smaller than both this and the unsent bytes, the sender waits.
 const FULL_SEGMENT_BYTES: u64 = SegmentSizes::ETHERNET;
 /// The size of the buffer at the start: a usual one of Linux on Ethernet.
 const INITIAL_CAPACITY: usize = 87_040;
@@ -166,8 +166,7 @@ impl Outgoing {
         Some(chunk)
     }
 
-    /// Returns the first bytes that the other end has not acknowledged, up to `max_len`. They can be followed by new
-    /// ones.
+    /// Returns up to `max_len` bytes from the first unacknowledged one on. The chunk can also include unsent bytes.
     pub(super) fn retransmit(&mut self, max_len: u64) -> Chunk {
         let window = self.window_end.max(self.next.min(self.written)).saturating_sub(self.acked);
         let chunk = self.chunk(self.acked, max_len.min(window));

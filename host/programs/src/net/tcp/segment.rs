@@ -11,7 +11,7 @@
 //! | 8 | sequence number of the first byte |
 //! | 8 | sequence number that the sender expects next |
 //! | 4 | window: the number of bytes that the sender can take |
-//! | 4 | the number of bytes that the sender misses before those that it has |
+//! | 4 | the length of the first gap in the bytes that the sender has received, or 0 |
 //! | 4, 4 | the clock of the sender, and the latest one that it has received, in microseconds |
 //! | 4 | checksum over everything else |
 
@@ -36,7 +36,7 @@ pub(super) struct Segment {
     pub(super) expected: u64,
     /// The number of bytes that the sender can take.
     pub(super) window: u32,
-    /// The number of bytes that the sender misses before those that it has.
+    /// The length of the gap from `expected` to the next bytes that the sender has received, or 0 if it reports none.
     pub(super) missing: u32,
     /// The clock of the sender, in microseconds.
     pub(super) clock: u32,
@@ -61,6 +61,7 @@ impl Segment {
         if self.has(ACK) {
             Self { flags: RESET, sequence: self.expected, ..swapped_ports }
         } else {
+            // The reset keeps a `SYN` flag, so that its description can say that a connection is refused.
             let flags = RESET | ACK | (self.flags & SYN);
             Self { flags, expected: self.sequence.wrapping_add(self.length()), ..swapped_ports }
         }
@@ -112,7 +113,7 @@ fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
     Some(*first)
 }
 
-/// Returns the checksum of a datagram, whatever its own checksum is.
+/// Returns the checksum over all bytes of a datagram except its checksum field.
 fn checksum(datagram: &[u8]) -> [u8; 4] {
     let mut sum = Xxh3::new();
     sum.update(&datagram[..CHECKSUM_OFFSET]);

@@ -25,8 +25,8 @@ pub(super) const DATA_RETRIES: u32 = 15;
 /// The retransmissions of data after the program has closed the connection (`tcp_orphan_retries`).
 pub(super) const ORPHAN_RETRIES: u32 = 8;
 
-/// An acknowledgement waits this time for data that it can travel with. Linux waits from 40 to 200 ms. In this time two
-/// heartbeats of a usual cluster arrive, and the other end retransmits nothing yet: see [`RTO_MARGIN_MIN`].
+/// The time for which an acknowledgement waits for data that it can travel with. Linux waits from 40 to 200 ms. This
+/// value spans two heartbeats of a usual cluster, and is below [`RTO_MARGIN_MIN`], so it causes no retransmission.
 pub(super) const ACK_DELAY: Nanos = Nanos::from_millis(150);
 /// A closed connection is remembered for this time (`TCP_TIMEWAIT_LEN`, `tcp_fin_timeout`).
 pub(super) const TIME_WAIT_DURATION: Nanos = Nanos::from_secs(60);

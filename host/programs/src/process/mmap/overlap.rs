@@ -9,8 +9,8 @@
 //! mapping B                      | start      | tail ............... |
 //! ```
 //!
-//! A program that fills its files from the start reaches a gap before the start of another mapping. It then ends with a
-//! limit of raftbox: when its file has data in a tail, or when it has stored something in a gap.
+//! A program that fills its files from the start reaches a gap before the start of another mapping. So raftbox can end
+//! it with an error that names this limit: when its file has data in a tail, or when it has stored something in a gap.
 //! `toolchain/go/calls_window.go` chooses the addresses.
 
 use super::touched::{PAGE, touched_pages};
@@ -38,8 +38,8 @@ impl Process {
         self.check_tails(memory, whole.into())
     }
 
-    /// Notes the limit at once if a file has data in a tail, because the program would read zeros. The next write-back
-    /// ends it.
+    /// Reports the limit at once if the file has data in these bytes of a tail, because the program would read zeros
+    /// there. The next write-back then ends the program.
     pub(super) fn check_file_in_tail(&mut self, inode: InodeId, bytes: Range<usize>) {
         let file = self.kernel.files.bytes(inode).expect("only files are mapped");
         let in_tail = file.get(bytes.start..bytes.end.min(file.len())).unwrap_or_default();

@@ -20,7 +20,8 @@ use wasmparser::{Catch, Operator, ValType};
 struct Handler {
     /// The depth of the block that it branches to.
     block: u32,
-    /// How often that block takes the exception's address: as its value, as a reference to it, both, or not at all.
+    /// The number of values that the handler expects: 0, 1 or 2. The exception's address stands in both for its payload
+    /// and for a reference to it.
     value_count: u32,
 }
 

@@ -88,6 +88,7 @@ mod tests {
             }
             total
         };
+        // A quarter of the 20,000 ns is 5,000 ns. The bound leaves room for a burst of delays.
         assert!((0..8).all(|seed| (1..5_100).contains(&total(20, seed)) && total(0, seed) == 0));
     }
 }

@@ -14,7 +14,8 @@ use super::table::Table;
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// The packages of Go whose own locks and channels are no points: they would only dilute the search.
+/// The packages of Go whose own locks and channels are no *points*: no goroutine is preempted there, because that would
+/// only distract from the user's races.
 const QUIET: [&str; 16] = [
     "crypto", "encoding", "fmt", "internal", "log", "math", "os", "reflect", "regexp", "runtime", "strings", "sync",
     "syscall", "testing", "time", "unique",
@@ -34,7 +35,7 @@ pub(super) fn is_quiet(function: &str) -> bool {
 #[derive(Clone, Copy, Debug)]
 struct SourcePlace {
     scope: u64,
-    /// Tells it from the other sites of its scope. The inlined copies of a call have the same one.
+    /// Distinguishes it from the other sites of its scope. The inlined copies of a call have the same one.
     position: u64,
 }
 
@@ -60,7 +61,7 @@ struct Scope {
 pub(crate) struct Sites {
     by_address: Table<Site>,
     scopes: BTreeMap<u64, Scope>,
-    /// The quirk of that name: keys depend on the names of functions.
+    /// Whether keys depend on the names of functions. Only programs of old releases need that.
     keys_depend_on_names: bool,
 }
 

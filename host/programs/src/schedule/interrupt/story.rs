@@ -70,7 +70,7 @@ pub(super) struct Story {
     recent: VecDeque<StoryStep>,
     /// The number of steps that were dropped since the last kept one.
     skipped: u64,
-    /// The number of steps that are still to keep.
+    /// The number of coming steps that are kept, because an interruption has just begun or ended.
     steps_to_keep: usize,
     /// The step before which each goroutine was interrupted.
     interrupted_steps: BTreeMap<u64, StoryStep>,

@@ -33,7 +33,7 @@ const SUMMARY_THREADS_MAX: usize = 2;
 struct Locks {
     /// The lock that it waits for, or 0.
     wanted: u32,
-    /// The lock that stands for its life. A `join` waits for that one.
+    /// A pseudo-lock that the thread holds until it ends. A `join` waits for this lock.
     join_lock: u32,
     held: Vec<u32>,
 }
@@ -45,7 +45,7 @@ struct Blocker {
     is_joined: bool,
 }
 
-/// A report in the making.
+/// A report to which the stuck threads are still adding themselves.
 pub(super) struct Stuck {
     ending: Ending,
     is_cycle: bool,

@@ -108,7 +108,8 @@ impl Tables {
         // A field with at most 32 bits cannot overflow when an offset is added.
         let field = |index: u64| memory.read_u64(start + WORD_BYTES * index).filter(|word| *word <= u32::MAX.into());
 
-        // The end of the types follows their start. Go 1.27 has a length there, and two more fields.
+        // Before Go 1.27, the field after `TYPES` is their end address. From 1.27 on it is their length, which is below
+        // their start address, and `gofunc` comes later.
         let is_go_1_27 = field(moduledata::TYPES + 1)? < field(moduledata::TYPES)?;
         Some(Self {
             funcnametab: field(moduledata::FUNCNAMETAB)?,

@@ -10,7 +10,7 @@ const FIELD_BYTES: u64 = 3 * WORD_BYTES;
 /// The most fields that are searched before `trackingSeq`.
 const FIELDS_MAX: u64 = 64;
 
-// Names as the description has them: behind a byte of flags, and their length.
+// The description stores a name as one byte of flags, one byte for its length, and its text.
 const GOID: &[u8] = b"\0\x04goid";
 const TRACKING_SEQ: &[u8] = b"\0\x0btrackingSeq";
 
