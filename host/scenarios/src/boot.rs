@@ -17,7 +17,7 @@ const DEFAULT_DISK_SIZE: Size = Size(4 << 30);
 pub struct ProgramBoot {
     /// The seed of the run.
     pub seed: u64,
-    /// The parts of the threads' schedule that the seed does not draw.
+    /// The parts of the thread schedule that the user has fixed. The seed draws the others.
     pub schedule: Overrides,
     /// The behaviour of the disk.
     pub disk: DiskRules,
@@ -25,19 +25,21 @@ pub struct ProgramBoot {
     pub date_offset: i64,
     /// The time at which the faults end.
     pub healed: Micros,
-    /// The time from then until the end of the run.
+    /// The time from `healed` until the end of the run, in which the cluster must recover.
     pub settle: Micros,
     /// Each placeholder such as `{batch}`, and its value as the user wrote it, with its unit.
     pub placeholders: Vec<(String, String)>,
     /// The time of the random faults.
     pub window: Window,
-    /// The requests of `admin` that this run sends. `swarm` and shrinking can leave out some of those in the file.
+    /// The requests of `client.admin` that this run sends. A seed's own mix of faults (`swarm`), and the shrinking of a
+    /// failure, can leave out some of those in the file.
     pub admin: Vec<String>,
-    /// The factor of the built-in client's pauses during the faults.
+    /// The factor by which the built-in client's pauses are longer until the faults end.
     pub client_slowdown: u32,
     /// The machine of the operator, which sends the requests that change the members.
     pub operator: Option<NodeId>,
-    /// The arguments of a joining server, and the form of a member in them.
+    /// The keys `operator.join` and `operator.member`: the arguments of a joining server, and the template for one
+    /// member in their list of members.
     pub join: (Vec<String>, Option<String>),
     /// The machines whose servers the operator can change.
     pub operated: Vec<NodeId>,
@@ -50,9 +52,10 @@ pub struct ProgramBoot {
 pub struct Window {
     /// Its start.
     pub from: Micros,
-    /// Its end; 0 for the end of the fault window.
+    /// Its end, or 0 if it lasts until all faults end, at `ProgramBoot::healed`.
     pub until: Micros,
-    /// Whether both count from the time at which a fact is true, or the setup has ended.
+    /// Whether `from` and `until` count from a later time than the start: when the condition `faults.once` becomes
+    /// true, or when the program `setup` has ended.
     pub waits: bool,
 }
 
@@ -82,7 +85,8 @@ pub struct DiskRules {
 }
 
 impl ProgramBoot {
-    /// Returns the settings of a scenario that its seed has already [mixed](crate::swarm::mix).
+    /// Returns the settings for a run. The seed must already have [drawn](crate::swarm::mix) the scenario's faults and
+    /// node settings.
     pub(crate) fn of(scenario: &Scenario, seed: u64) -> Self {
         let Scenario { disk, clock, duration, settle, node, operator, .. } = scenario;
 
@@ -121,7 +125,8 @@ impl ProgramBoot {
         serde_json::to_string(self).expect("every field has a JSON form")
     }
 
-    /// Reads the settings of a [`Boot`](raftbox_abi::Boot). Returns `None` if they are those of a Raft guest.
+    /// Reads the settings of a [`Boot`](raftbox_abi::Boot). Returns `None` if they are those of a *guest*, a Raft node
+    /// written for raftbox.
     #[must_use]
     pub fn decode(settings: &str) -> Option<Self> {
         serde_json::from_str(settings).ok()

@@ -75,7 +75,8 @@ impl Scenario {
             }
         }
 
-        // With several modules, each has its name, also the usual one.
+        // If the scenario names any module, the usual guest gets its path as its name too, so that reports can
+        // distinguish the builds.
         if let Some(usual) = usual.map(name_of_path)
             && self.modules().next().is_some()
         {
@@ -113,7 +114,7 @@ impl Scenario {
         self.guest_in_boot(node, 1)
     }
 
-    /// The name of a node's guest in a boot, from 1. If several versions apply, the last one in the file wins.
+    /// The name of a node's guest in a boot, from 1. If several `[[version]]` tables apply, the last one wins.
     fn guest_in_boot(&self, node: NodeId, boot: u32) -> Option<&str> {
         let versions = self.version.iter().filter(|version| version.applies_to(node) && version.boot <= boot);
         let version_guest = versions.filter_map(|version| version.guest.as_deref()).next_back();
@@ -140,7 +141,7 @@ impl Scenario {
             return Builds::default();
         }
 
-        // The name of its file is enough for a module, unless another module has the same.
+        // A module's label is its file name, or its whole path if another module has the same file name.
         let is_ambiguous =
             |name: &str| guests.iter().flatten().filter(|other| file_name(other) == file_name(name)).count() > 1;
         let label = |name: Option<&str>| match name {

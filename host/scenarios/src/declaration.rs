@@ -29,11 +29,13 @@ use raftbox_check::Timing;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The random faults that only nodes with a declaration get. `replace` brings a member back under its old number, with
-/// an empty disk, which many Rafts forbid. The claim has a condition: [`raftbox_check::assumptions::NUMBERS`].
+/// The random faults that a guest gets only if it declares them. `replace` brings a member back under its old number,
+/// with an empty disk, which many Rafts forbid. A guest need survive that only under the condition
+/// [`raftbox_check::assumptions::NUMBERS`].
 const OPT_IN_FAULTS: &[&str] = &["replace"];
 
-/// The switches that a walk draws for any guest. A *walk* is a run of random large steps, such as whole elections.
+/// The on/off settings that seeds draw in a *walk*, whatever the guest declares. A walk is a run of large random steps,
+/// such as whole elections.
 pub const WALK_SWITCHES: [&str; 5] = ["no_op", "pre_vote", "sticky_leader", "check_quorum", "lease"];
 
 /// The declaration of a guest.
@@ -147,10 +149,12 @@ impl Scenario {
         self.fit_unwritten_keys(declaration, &|_| false);
     }
 
-    /// Gives nodes the memory that a script needs. It takes no snapshots, so its log grows as long as the run lasts.
+    /// Gives nodes the memory that a node written as a script needs. Such a node takes no snapshots, so its log grows
+    /// as long as the run lasts.
     ///
     /// Each boot clears the whole memory, and each size needs machine code of its own. So there are only a few sizes.
     pub fn fit_script(&mut self) {
+        // The size depends on the duration in seconds.
         let mebibytes = match self.duration.0 / 1_000_000 {
             0..=60 => 8,
             61..=600 => 64,
@@ -159,9 +163,10 @@ impl Scenario {
         self.arena.0 = self.arena.0.max(mebibytes << 20);
     }
 
-    /// Ends the faults of all nodes, and not only of a majority, as the Raft of figure 2 needs it.
+    /// Heals all nodes when the faults end, and not only a majority. The basic Raft of the paper's figure 2 needs that.
     ///
-    /// In that Raft, a leader that can send but not receive prevents each election. Only the thesis has a remedy (6.2).
+    /// In that Raft, a leader that can send but not receive prevents each election. The remedy is only in section 6.2
+    /// of the Raft thesis.
     pub fn heal_all_nodes(&mut self) {
         self.faults.core = false;
     }

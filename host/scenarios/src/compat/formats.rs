@@ -19,7 +19,7 @@ const RULES_OF_FORMAT_3: &[u8] = b"{\"rules\":3,";
 impl Header {
     /// Parses an identity of any format. Returns `None` if the bytes are not an identity.
     pub fn from_identity(identity: &[u8]) -> Option<Self> {
-        // The stored header has no field `rules`, and refuses unknown ones.
+        // Remove the member `rules` first: the stored header has no such field, and refuses unknown ones.
         let prefixes = [RULES, RULES_OF_FORMAT_5, RULES_OF_FORMAT_4, RULES_OF_FORMAT_3];
         let stored: stored::Header = match prefixes.into_iter().find_map(|rules| identity.strip_prefix(rules)) {
             Some(rest) => serde_json::from_slice(&[b"{", rest].concat()).ok()?,

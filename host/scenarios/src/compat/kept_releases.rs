@@ -21,8 +21,8 @@ pub struct Release {
     pub guest: &'static str,
 }
 
-/// Lists the releases, each with the hash of its guest, and finds their files. Unused files are not linked, so the
-/// page's first module has none of them.
+/// Lists the releases, each with the hash of its guest, and embeds their files. The linker drops unused files, so they
+/// do not enlarge the module that the web page loads first.
 macro_rules! releases {
     ($($version:literal $guest:literal)*) => {
         /// Every release, the oldest first.
@@ -60,11 +60,11 @@ releases! {
 /// The texts of a release, by name.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Texts {
-    /// The built-in scenarios.
+    /// The built-in scenarios, each with its name and its TOML text.
     pub scenarios: Vec<(String, String)>,
-    /// The profiles.
+    /// The profiles, which supply the defaults of scenarios, in the same form.
     pub profiles: Vec<(String, String)>,
-    /// Its guests: the built-in [`NODE`] first, then the broken ones, each with its SHA-256 in hex.
+    /// The name and the SHA-256 (in hex) of each guest: the built-in [`NODE`] first, then those with planted bugs.
     pub guests: Vec<(String, String)>,
 }
 
@@ -220,6 +220,7 @@ mod tests {
         for release in RELEASES {
             let texts = release.texts();
             assert_eq!(texts.guests[0], (NODE.to_owned(), release.guest.to_owned()));
+            // Check the built-in node, and one broken node as a sample.
             for (name, sha256) in [&texts.guests[0], &texts.guests[7]] {
                 let bytes = release.guest(Some(name)).unwrap_or_default();
                 assert_eq!(&crate::plan::sha256(&bytes), sha256, "{name}");

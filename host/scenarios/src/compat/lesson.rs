@@ -1,9 +1,11 @@
-//! Lessons in the format of release 0.1.3, which has steps. `convert` turns them into the beats of `teaching`.
+//! Lessons in the format of release 0.1.3. `convert` turns them into today's format, which `teaching` defines.
 //!
-//! Each step covers a part of the run of a scenario. Some steps first ask a question, which the
-//! run answers: each option is a [fact](crate::fact) about the run of the scenario or a variant, and exactly
-//! one of them is true. A goal is a task for the student; facts and checkers notice when it is reached. A challenge is
-//! a goal with a broken node and a limited number of moves.
+//! Such a lesson is a list of *steps*, and each explains a part of the run of a scenario. Some steps first ask a
+//! question, which the run answers. Each option is a [fact](crate::fact), a condition such as `role of S1 = leader`,
+//! and exactly one of them is true. A *variant* is a named modification of the scenario, with a run of its own.
+//!
+//! A *goal* is a task for the student: to make a fact true, or to violate a property. A challenge is a goal with a
+//! broken node and a limited number of moves.
 //!
 //! ```
 //! # mod raftbox { pub use raftbox_scenario::compat as scenario; }
@@ -116,12 +118,12 @@ pub struct Shown {
     pub variant: Option<String>,
     /// The start; by default the end of the previous step.
     pub from: Option<Span>,
-    /// The time at which the run waits.
+    /// The end of the step, at which the run pauses.
     pub until: Span,
     /// The number of the question of this step, from 1. The run continues after an answer.
     pub asks: Option<usize>,
-    /// The time at which it is asked: what the text says has been shown then, and the answer has not. By default, the
-    /// start.
+    /// The time at which the question is asked. The run must have shown the events of `text` by then, but not the
+    /// answer. By default, this is the start of the step.
     pub asked: Option<Span>,
 }
 
@@ -185,7 +187,7 @@ fn run_name(lesson: &str, variant: Option<&String>) -> String {
 }
 
 impl Goal {
-    /// Returns [`by`](Self::by) in its open form.
+    /// Returns [`by`](Self::by), converted from the released type of steps to the one that raftbox works on.
     #[doc(hidden)]
     #[must_use]
     pub fn steps(&self) -> Vec<crate::step::Step> {
@@ -205,8 +207,8 @@ impl Goal {
     }
 }
 
-/// Whether a completed run violates the given property and makes the given fact true. To check properties takes long,
-/// so `judge` is called only if a property is given.
+/// Whether a completed run violates the given property and makes the given fact true. `judge` returns the verdict on
+/// each property. That is slow, so it is called only if a property is given.
 #[must_use]
 pub fn is_reached(
     violates: Option<&str>,

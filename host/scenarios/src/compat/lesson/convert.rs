@@ -17,7 +17,8 @@ impl From<LessonFile> for Lesson {
         let LessonFile { lesson, scenario, source, .. } = file;
         let task = lesson.goal.map(|goal| convert_goal(goal, &scenario));
 
-        // Beats have no `watch`, so its texts join `why`. But by default, it only repeats the steps.
+        // Today's lessons have no `watch`, so append its texts to `why`. Skip those that only repeat a step, as the
+        // default `watch` does.
         let mut why = lesson.why;
         for text in &lesson.watch {
             let repeats_step = lesson.step.iter().any(|step| text.ends_with(&step.text));

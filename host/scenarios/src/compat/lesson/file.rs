@@ -1,8 +1,8 @@
 //! Reads and checks the TOML file of a lesson in the format of release 0.1.3, which explains a run in *steps*.
 //!
-//! [`Lesson`] and its steps, [`Shown`], are released with public fields, so they cannot get more. The file has three
-//! further keys: `scenario`, and in each step `shows` and `says`. So it is read twice, and [`LessonFile`] has both
-//! parts.
+//! Users' code can build [`Lesson`] and its steps, [`Shown`], from their public fields, so a new field would break it.
+//! But the file has three further keys: `scenario`, and in each step `shows` and `says`. So it is parsed twice, once
+//! for each set of keys, and [`LessonFile`] has both results.
 
 use super::{Focus, LESSONS, Lesson, Shown};
 use crate::fact::Fact;
@@ -56,13 +56,13 @@ struct AddedToStep {
 #[serde(expecting = "a sentence and its fact, such as [\"S1 leads.\", \"role of S1 = leader\"]")]
 struct Says(String, Fact);
 
-/// The picture of a step.
+/// The part of the run that a step displays.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Scene {
     /// The time at which it begins.
     pub from: Micros,
-    /// Its subject.
+    /// The parts of the cluster that it shows, from the key `shows`.
     pub focus: Focus,
     /// Its closing sentence, and the fact that must be true at its end.
     pub says: Option<(String, Fact)>,
@@ -76,7 +76,7 @@ pub struct LessonFile {
     pub lesson: Lesson,
     /// The built-in scenario or the scenario file that it explains.
     pub scenario: String,
-    /// The picture of each step.
+    /// The scene of each step.
     pub scenes: Vec<Scene>,
     pub(crate) source: Source,
 }
@@ -96,7 +96,7 @@ impl LessonFile {
     /// Reads a file, which must name its scenario.
     ///
     /// # Errors
-    /// The first mistake that needs no run to be found, with its place.
+    /// The first mistake, with its place. This does not run the scenario, so it misses mistakes that only a run shows.
     pub fn read(path: &str, text: &str) -> Result<Self, Mistake> {
         Self::with_scenario(path, text, None)
     }

@@ -5,7 +5,7 @@ use raftbox_event::ClientId;
 use std::fmt;
 use std::str::FromStr;
 
-/// The subject of a step. It always has the role and the term of each node.
+/// The parts of the cluster that a step shows. It always shows the role and the term of each node.
 ///
 /// ```
 /// # mod raftbox { pub use raftbox_scenario::compat as scenario; }
@@ -19,21 +19,21 @@ use std::str::FromStr;
 #[non_exhaustive]
 #[allow(clippy::struct_excessive_bools, reason = "any parts can be shown together")]
 pub struct Focus {
-    /// Whether it has the logs.
+    /// Whether it shows the logs.
     pub logs: bool,
     /// The index that is marked in them.
     pub entry: Option<u64>,
     /// Whether the first index is marked at which two logs differ.
     pub conflict: bool,
-    /// Whether it has the vote of each node.
+    /// Whether it shows the vote of each node.
     pub votes: bool,
-    /// Whether it has the data of each node.
+    /// Whether it shows the data of each node.
     pub data: bool,
-    /// Whether it has the voters that each node knows.
+    /// Whether it shows the voters that each node knows.
     pub members: bool,
-    /// The clients whose last request and answer it has.
+    /// The clients whose last request and answer it shows.
     pub clients: Vec<ClientId>,
-    /// Whether it has all clients.
+    /// Whether it shows all clients.
     pub all_clients: bool,
 }
 

@@ -1,6 +1,8 @@
 //! Failures and expectations in the form that earlier releases exported, so that users' code still compiles.
 //!
-//! That form has only texts. `store` converts today's types to it, and `load` converts back.
+//! That *released* form describes a failure only by a text, while today's types also have structured data on its
+//! reason. `store` converts today's types to the released form, and `load` converts back. An *expectation* is a claim
+//! of a scenario about its run, such as a *fact*: a condition on the state of the nodes.
 
 use crate::compat::stored::Scenario;
 use crate::expectation::{Expect, Expectation, Expectations, NOT_APPLICABLE};
@@ -77,7 +79,7 @@ impl Expectation {
 }
 
 impl Expectations {
-    /// Returns the released form, which is also that of the command's JSON.
+    /// Returns the released form, which the JSON output of the command `raftbox` has too.
     #[must_use]
     pub fn store(&self) -> Vec<Expectation> {
         let remark = self.not_applicable.as_ref().map(|facts| Expectation { what: facts.remark(), is: None });

@@ -1,4 +1,4 @@
-//! Gives users of the crate `raftbox` the scenario keys and the verb that release 0.1.3 added.
+//! Gives users of the crate `raftbox` the scenario keys, and the scripted action `kill`, that release 0.1.3 added.
 //!
 //! The exported [`Scenario`](super::Scenario) and [`Act`](super::Act) are the *stored* types. They were released before
 //! 0.1.3, and another field or variant would break code that builds or matches them. So a stored scenario keeps these
@@ -11,10 +11,10 @@
 //! ```
 //!
 //! [`AddedKeys`] is that JSON as a struct. `Scenario::added` parses it, and `Scenario::set_added` writes it back.
-//! Likewise, `Act::added` returns the verb `kill` as an [`AddedAct`]. These methods are in `convert.rs`.
+//! Likewise, `Act::added` returns the action `kill` as an [`AddedAct`]. These methods are in `convert.rs`.
 //!
 //! raftbox itself works on the *open* types, such as [`crate::Scenario`], which have an ordinary field for each key.
-//! Add no key here: those of later releases have another entry, and no exported type.
+//! Add no key here. The keys of later releases are stored in another entry of that map, and have no exported type.
 
 #![allow(missing_docs, reason = "the open types describe the keys, and the manual is generated from them")]
 

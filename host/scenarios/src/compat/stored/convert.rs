@@ -12,7 +12,7 @@
 //! | most keys | as JSON in two entries of the settings `node`, under names that no setting can have |
 //! | `start`, `restart` and later keys of a program | in its log rules `log`, under names that no rule can have |
 //! | the program `[setup]` | as one more client, with a mark in its `log` |
-//! | the verbs of steps | in a private field of the fact of an `expect` step |
+//! | *verbs*: the actions of steps | in a private field of the condition (`Fact`) of an `expect` step |
 //!
 //! A new key needs its name in [`later_keys`]. A new verb needs nothing here. A key is not stored while it has the
 //! default of its type, so runs without it keep their digests.

@@ -2,6 +2,8 @@
 //!
 //! The types here are the *stored* ones, which never change. raftbox itself works on their *open* twins, such as
 //! [`crate::Scenario`]. Each method converts with `load`, calls the open method, and converts back with `store`.
+//!
+//! A *guest* is a Raft node written for raftbox. A *program* is an ordinary server or client, in Go or Rust.
 
 use super::{Clocks, Disk, Faults, Header, Plan, Program, Scenario, Step, load_steps};
 use crate::compat::kept_releases::Release;
@@ -119,7 +121,7 @@ impl Scenario {
         self.edit_open_form(|scenario| scenario.fit_guest(declaration));
     }
 
-    /// Gives nodes the memory that a script needs.
+    /// Gives nodes the memory that a node written as a script needs.
     #[doc(hidden)]
     pub fn fit_script(&mut self) {
         self.edit_open_form(crate::Scenario::fit_script);
@@ -183,7 +185,7 @@ impl Scenario {
         result
     }
 
-    /// Returns this scenario's own copy of the name of a guest.
+    /// Returns this scenario's own copy of the name of a guest. A name from `load` would not outlive the call.
     fn own_guest_name(&self, name: Option<&str>) -> Option<&str> {
         let all = self.version.iter().map(|version| &version.guest).chain([&self.guest]);
         all.map(Option::as_deref).find(|own| *own == name).flatten()

@@ -1,7 +1,8 @@
 //! Packs some fields of a struct into one JSON text, and unpacks them again.
 //!
-//! A stored type cannot get more fields, so `convert` keeps newer keys as one entry in a map that the type already has.
-//! The text of that entry has an object for each table, without the keys that have their defaults:
+//! The *stored* types are the scenario types of earlier releases, on which run files and users' code depend. They
+//! cannot get more fields, so `convert` keeps newer keys as one entry in a map that such a type already has. The text
+//! of that entry has an object for each table, without the keys that have their defaults:
 //!
 //! ```text
 //! excuses = false
@@ -94,7 +95,8 @@ impl<T> PackedKeys<T> {
 
 /// Returns each key of a JSON object with the text of its value.
 ///
-/// With `serde_json::Value`, the page would load the code of that type, and a second reader for each type of field.
+/// This avoids `serde_json::Value`. With it, the web page's module would grow by the code of that type, and by a second
+/// deserializer for each type of field.
 fn object_members(json: &str) -> Option<Vec<(String, &str)>> {
     let mut members = Vec::new();
     let mut rest = json.trim().strip_prefix('{')?.strip_suffix('}')?.trim();
