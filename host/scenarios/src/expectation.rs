@@ -55,13 +55,14 @@ impl Expectation {
 /// The expectations of a scenario and its steps in one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Expectations {
-    /// Those that apply to its nodes, each with its result.
+    /// The expectations that apply to the nodes of the run, each with its result.
     pub results: Vec<Expectation>,
-    /// The unmet facts that say nothing about these nodes.
+    /// The unmet facts that do not apply, because the nodes lack something that the scenario needs.
     pub not_applicable: Option<NotApplicable>,
 }
 
-/// Expected facts that are unmet, but say nothing about these nodes. They are neither a failure nor a success.
+/// Expected facts that are unmet because the nodes lack something, for example a report of their commit index. They are
+/// neither a failure nor a success.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotApplicable {
     /// What the nodes lack, followed by the facts.
@@ -100,7 +101,7 @@ impl Expect {
             fact.check(nodes, clients).map_err(|what| format!("{fact}: {what}"))?;
         }
 
-        // A message lists the properties of states first, and then the rules for single steps.
+        // The error message lists the properties of states first, and then the rules for single steps.
         let rulings = Checkers::new(nodes, clients).rulings();
         let mut properties = Vec::from_iter(rulings.into_iter().map(|ruling| ruling.property));
         properties.retain(|property| !is_step_rule(property));
@@ -145,7 +146,8 @@ impl Expect {
         Expectations { results, not_applicable }
     }
 
-    /// Says why the facts do not apply to these nodes, if they do not.
+    /// Returns the reason why the facts do not apply to these nodes, if there is one. For example, the nodes may never
+    /// write the *note*, a report of their state, from which a quantity is read.
     fn why_not_applicable(&self, facts: &Facts, awaited: &[Quantity]) -> Option<String> {
         let quantities = || awaited.iter().copied().chain(self.facts.iter().flat_map(Fact::quantities));
         if let Some(source) = quantities().find_map(|quantity| facts.missing_source(quantity)) {

@@ -53,11 +53,12 @@ enum Relation {
     VotedFor,
     /// `S1 has printed ready`: The program has printed a line with this text.
     HasPrinted,
-    /// `S1 prints ready`: The program has printed such a line just now, in the last turn.
+    /// `S1 prints ready`: The program has printed such a line in the last *turn*, the latest call into a node.
     Prints,
-    /// `S1 does something rare`: The program has just done something at which the fault `rare` aims.
+    /// `S1 does something rare`: The program has just done something that no server has done before in this run.
     DoesRare,
-    /// `S1 reports install`: The server's tap, or a line that it prints, has just reported a fact of this kind.
+    /// `S1 reports install`: The server has just reported an event of this kind, through a printed line or through its
+    /// *tap*, a hook in its Raft library.
     Reports,
 }
 
@@ -95,8 +96,9 @@ pub struct Fact {
     subject: QuantityRef,
     relation: Relation,
     value: Operand,
-    /// `None`, except in a [stored](crate::compat::stored) step. The released `Act` cannot get more variants, so it
-    /// keeps each newer action in this private field of an `expect`. Only `compat` looks inside.
+    /// `None`, except in a [stored](crate::compat::stored) step. The stored `Act` is public API, and cannot get more
+    /// variants. So a newer action is stored as a step `expect` whose fact carries the action in this field. Only
+    /// `compat` reads it.
     pub(crate) carried: Option<Box<Carried>>,
 }
 
@@ -132,7 +134,7 @@ impl Fact {
         Self::new(Quantity::Lines(Endpoint::Node(node)), Relation::DoesRare, Value::Number(0))
     }
 
-    /// Returns its quantities. S1 stands in for the nodes `leader` and `crashed`.
+    /// Returns its quantities. S1 stands in for the aliases `leader`, `follower` and `crashed`.
     #[doc(hidden)]
     pub fn quantities(&self) -> impl Iterator<Item = Quantity> {
         let other = match &self.value {
@@ -142,7 +144,8 @@ impl Fact {
         [Some(self.subject), other].into_iter().flatten().map(QuantityRef::unresolved)
     }
 
-    /// Whether it asks only if a node is down or paused, which needs no report of that node.
+    /// Whether it compares with the role `down`, `paused` or `unknown`. raftbox knows these without a report from the
+    /// node.
     #[doc(hidden)]
     #[must_use]
     pub fn is_about_running(&self) -> bool {
@@ -463,6 +466,7 @@ mod tests {
     #[test]
     fn it_is_about_whom_there_is() {
         let check = |text: &str| text.parse::<Fact>().unwrap().check(3, 1);
+        // The cluster has three nodes and one client.
         assert_eq!(check("winner of term 2 = S3"), Ok(()));
         assert!(check("winner of term 2 = S4").unwrap_err().contains("there is no S4"));
         assert!(check("commit of S3 = commit of S4").unwrap_err().contains("there is no S4"));

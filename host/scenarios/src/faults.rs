@@ -13,6 +13,10 @@
 //! [`FaultKind`]. Other code asks for the kinds with a [`FaultTrait`], and keeps no list of its own. The manual is
 //! generated from the comments of the rows and fields.
 //!
+//! A *tap* is a hook in the Raft library of a program, and a *lever* is a command to that hook, such as "take a
+//! snapshot". The *operator* is a simulated administrator who changes the members. A *move* is a prepared sequence of
+//! faults. A *large step* stands for a whole exchange, such as an election, and a *walk* is a run of random ones.
+//!
 //! # Faults that could break a correct Raft
 //!
 //! Raft does not promise to survive `misdirect`, `lie`, `wipe` and `swap`, so the profile `chaos` has none of them.
@@ -46,8 +50,9 @@ const FACTOR_MAX: u32 = 100;
 /// A trait that several kinds of faults share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FaultTrait {
-    /// It hits machines, and the `without` of a program can spare its own. If the kind hits several machines at once,
-    /// its schedule asks `Scenario::spares` for each. Otherwise the first step of the fault must target the machine.
+    /// It hits machines, so a program can exempt its machines with its key `without`. A kind that hits several machines
+    /// at once must ask `Scenario::spares` for each. For any other kind, the scheduler checks the target of the fault's
+    /// first step.
     Machine,
     /// It cuts links.
     Cut,
@@ -55,8 +60,8 @@ pub enum FaultTrait {
     Delay,
     /// Its damage stays, so it hits only the nodes within `budget`.
     Lasting,
-    /// It is a request to a Raft guest. Programs have such a kind only if their operator has the request, or by a
-    /// lever.
+    /// It is a request to a Raft guest. Programs have such a kind only if their operator can send the request, or if a
+    /// lever does the same.
     Request,
     /// In a cluster of programs, the tap of their Raft library performs it.
     Lever,
@@ -510,7 +515,8 @@ impl Faults {
         self.without.iter().any(|off| off == kind.key())
     }
 
-    /// Returns the keys in `without` that keep `core` from breaking a node in some way when the fault window ends.
+    /// With `core`, the nodes outside the healed majority can get one more fault when the fault window ends. Returns
+    /// the keys of those faults that `without` switches off.
     #[doc(hidden)]
     #[must_use]
     pub fn switches_of_core(&self) -> Vec<String> {
@@ -519,7 +525,8 @@ impl Faults {
         switched_off.map(|kind| kind.key().to_owned()).collect()
     }
 
-    /// Removes the kinds that are switched off, and empties `without`. `rare` and `blackout` go with `crash`.
+    /// Removes the kinds that are switched off, and empties `without`. If `crash` is off, it also removes `rare` and
+    /// `blackout`, which crash nodes too.
     pub fn leave_out_switched_off(&mut self) {
         if self.is_off(FaultKind::Crash) {
             self.rare = None;

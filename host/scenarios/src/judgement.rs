@@ -99,7 +99,8 @@ impl Failure {
     pub fn name(&self) -> &str {
         match &self.exit {
             Some(Exit { machine, test, .. }) => test.as_ref().unwrap_or(machine),
-            // The property that programs end well is undecided only if the program of `[setup]` did not end in time.
+            // The property `PROGRAMS`, that no program fails, is undecided only if the program of `[setup]` did not end
+            // in time.
             None if self.property == PROGRAMS && self.event.is_none() => "[setup]",
             None => &self.property,
         }
@@ -158,8 +159,8 @@ pub fn failures(
     };
     let is_expected = |property: &str| expected_violations.iter().any(|expected| expected == property);
 
-    // An expected violation can leave other properties undecided. Programs must still decide each one, unless they are
-    // expected to fail.
+    // An expected violation can leave other properties undecided. In a run of programs, each property must still be
+    // decided, unless a program is expected to fail.
     let must_decide_all = expected_violations.is_empty() || (scenario.has_programs() && !is_expected(PROGRAMS));
 
     let mut failures = Vec::new();
@@ -169,8 +170,8 @@ pub fn failures(
         }
         let Ruling { property, status, .. } = ruling;
         match status {
-            // On its way to an expected violation, a node can break a rule for single steps, such as `commit-rule`. A
-            // report only shows that.
+            // On its way to an expected violation, a node can break a rule for single steps, such as `commit-rule`. The
+            // report mentions that violation, but it is no failure.
             Status::Violated(breach) if !is_expected(property) && !is_only_shown(property, expected_violations) => {
                 failures.push(Failure::from(Breach::clone(breach)));
             }
@@ -200,6 +201,7 @@ mod tests {
     use super::*;
     use crate::expectation::Expect;
 
+    /// Returns the property of each failure, for a run whose last event has the number 9.
     fn names(
         scenario: &Scenario,
         expectations: Option<&[Expectation]>,

@@ -10,8 +10,9 @@
 //! moves = ["lagging-leader"]
 //! ```
 //!
-//! It refers to the cluster file, so it follows each change of that. Only a shrunk walk is a scenario of its own, which
-//! then stands above `[kept]`. The manual is generated from the comments of the fields.
+//! The kept file refers to the user's cluster file, so later changes of that file apply to the test too. The exception
+//! is a shrunk *walk*, a sequence of random steps. Its scenario is written into the kept file, above `[kept]`. The
+//! manual is generated from the comments of the fields.
 
 use crate::mistake::{Checked, Mistake, WrongKey, describe_unknown, find, wrong_key};
 use crate::situation::Situation;
@@ -211,6 +212,7 @@ mod tests {
 
     #[test]
     fn a_mistake_is_reported_with_its_line() {
+        // Each row replaces `old` by `new` in `FILE`, and has the line and a part of the expected error.
         for (old, new, line, why) in [
             ("seeds = 3", "seeds = 0", 3, "at least 1"),
             ("seeds = 3", "seds = 3", 3, "did you mean seeds?"),

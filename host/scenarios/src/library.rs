@@ -150,7 +150,7 @@ impl Library<'_> {
         Scenario::read_over(self.profiles, file, text, variant, profile).map(|(scenario, _)| scenario)
     }
 
-    /// Reads the text in a link. The caller checks the result as it checks any stored scenario.
+    /// Reads the text of a scenario from a share link. The caller checks the result as it checks any stored scenario.
     pub fn read_stored(&self, file: &str, text: &str) -> Result<stored::Scenario, Mistake> {
         Scenario::parse(self.profiles, file, text, None, None).map(|(scenario, _)| scenario.store())
     }

@@ -205,6 +205,7 @@ mod tests {
 
     #[test]
     fn a_misspelt_name_gets_the_nearest_one_and_any_other_gets_all() {
+        // The single letters make the list longer than `LISTED_NAMES_MAX`. A shorter list is printed in full.
         let known = ["crash", "partition", "figure-8", "split-vote", "b", "d", "e", "f", "g"];
         for (name, near) in
             [("crahs", "crash"), ("Partitions", "partition"), ("figur-8", "figure-8"), ("split vote", "split-vote")]

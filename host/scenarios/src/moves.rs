@@ -1,11 +1,12 @@
-//! *Moves*: short sequences of faults that lead a cluster of programs into one situation.
+//! *Moves*: short sequences of faults that lead a cluster of programs (ordinary servers) into one situation.
 //!
 //! A random fault begins and ends at drawn times, so some situations are rare. A move waits for states instead: "cut a
 //! follower off, wait until the leader has a snapshot, heal, wait until the follower has installed it". Correct servers
 //! survive each move. So a move can miss a bug, but it cannot cause one.
 //!
 //! A move is a list of [`Instruction`]s about some servers, which [`Who`] names by their roles. The scheduler of
-//! `raftbox-sim` interprets it. The recipes of `--harm` are such lists too.
+//! `raftbox-sim` interprets it. The flag `--harm` uses such lists too, to turn a broken rule of Raft into visible
+//! damage.
 //!
 //! | file | content |
 //! |---|---|
@@ -30,11 +31,11 @@ use raftbox_event::Lever;
 pub struct Move {
     /// Its name in files and reports.
     pub name: &'static str,
-    /// The situation that it leads to. The account of a failure quotes this.
+    /// The situation that it leads to. The report of a failure quotes this.
     pub sentence: &'static str,
     /// Whether its damage stays in the data of its follower. [`FOLLOWER_LEADS`] then follows it, to show that data.
     pub affects_follower: bool,
-    /// The kinds of its second fault.
+    /// The kinds from which a `Variation` can draw an extra fault.
     pub second_faults: &'static [FaultKind],
     /// Its instructions, in parts that several moves can share.
     parts: &'static [&'static [Instruction]],
@@ -62,7 +63,8 @@ impl Move {
         })
     }
 
-    /// Returns the levers that it pulls. The successor in a transfer is not known yet, and is 0.
+    /// Returns its *levers*: the commands that it gives to the servers' Raft library. The successor in a transfer is
+    /// not known yet, and is 0.
     pub fn levers(&self) -> impl Iterator<Item = Lever> {
         self.actions().filter_map(|action| match action {
             Action::Pull(_, lever) => Some(lever),

@@ -9,8 +9,9 @@ use raftbox_event::{ClientId, Endpoint, MessageName, NodeId};
 use std::fmt;
 use std::str::FromStr;
 
-/// The numbers that stand for roles in a step of programs. `step/roles.rs` explains them.
+/// The number that stands for the role `leader` in a step for real servers. No node has it.
 pub(crate) const LEADER: NodeId = NodeId::MAX;
+/// The same for the role `follower`. `step/roles.rs` explains both.
 pub(crate) const FOLLOWER: NodeId = NodeId::MAX - 1;
 
 /// The name of a node or client in a file: `S1`, `C1`.
@@ -56,7 +57,7 @@ pub enum Target {
 }
 
 impl Target {
-    /// Whether it is `follower`: the next voter after the leader of programs.
+    /// Whether it is `follower`: the next voter after the leader. Only clusters of real servers have this target.
     #[doc(hidden)]
     #[must_use]
     pub fn is_follower(self) -> bool {
@@ -117,7 +118,7 @@ as_text!(Name, "a node such as \"S1\" or a client such as \"C1\"");
 as_text!(Target, "a node such as \"S1\", \"leader\" or \"crashed\"");
 as_text!(Jump, "a time with its unit, for example \"150ms\" or \"-1s\"");
 
-/// The name of a message in a file: `S1->S2#7`, the message of that number, from 0, on its link.
+/// The name of a message in a file: `S1->S2#7` is message 7 from S1 to S2. The messages of each link count from 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Message(pub MessageName);
 
@@ -143,7 +144,7 @@ impl fmt::Display for Message {
     }
 }
 
-/// The name of a sync in a file: `S1.2#7`, the sync of that number, from 0, of the node's boot of that number, from 1.
+/// The name of a sync in a file: `S1.2#7` is sync 7 in boot 2 of S1. Syncs count from 0, and boots from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Sync {
     /// The node.

@@ -2,11 +2,11 @@
 //!
 //! A node gets its settings as lines of text, in which a time is a number of microseconds. So the number 50 in a file
 //! would silently mean 50 microseconds. The built-in node cannot notice that, and a user's own node can have a setting
-//! of the same name, in any unit. So the command checks what people write for the built-in node, and passes on the
-//! rest. Run files and links keep the numbers that they have.
+//! of the same name, in any unit. So the `raftbox` command checks the settings only for the built-in node, and passes
+//! those of other nodes on unchecked. Run files and links keep the numbers that they have.
 //!
 //! Earlier releases documented times as numbers of microseconds, and files with such numbers still work. So the command
-//! refuses only the numbers that cannot have been meant so, those below a millisecond, and warns about the others.
+//! refuses only the numbers from 1 to 999, which cannot be meant as microseconds. It warns about larger ones.
 
 use super::mistake::nearest;
 use super::{Scenario, Setting};
@@ -91,7 +91,7 @@ pub struct Timeouts {
     pub election_max: Span,
 }
 
-/// The built-in node accepts commands up to this part of its memory.
+/// A command of the built-in node may fill at most 1/64 of its memory (`arena`).
 const COMMANDS_IN_ARENA: u64 = 64;
 /// Room for the other parts of a command with a value: its key, client and number.
 const COMMAND_HEAD_BYTES: u64 = 64;

@@ -36,7 +36,7 @@ pub struct Header {
     pub plan: Plan,
 }
 
-/// The start of an identity, with the number of the scheduler's latest rules.
+/// The first bytes of a run's identity. They have the current version of the scheduler's behaviour, its *rules*.
 pub(crate) const RULES: &[u8] = b"{\"rules\":6,";
 
 /// The SHA-256 of a guest, in hex.
@@ -74,6 +74,7 @@ impl Header {
     #[must_use]
     pub fn bytes(&self) -> Vec<u8> {
         let scenario = &self.plan.scenario;
+        // Use the oldest rules that give this plan the same run as the current ones.
         let rules = if scenario.has_programs() {
             RULES_OF_FORMAT_4
         } else if scenario.faults.switches_of_core().is_empty() {
@@ -94,7 +95,7 @@ impl Header {
         serde_json::to_vec(&identity::without_descriptions(self).store()).expect("every field has a JSON form")
     }
 
-    /// The number of clients, including the auditor.
+    /// The number of clients, including the *auditor*, which reads all keys at the end of the run.
     #[must_use]
     pub fn clients(&self) -> u32 {
         self.plan.scenario.client_count() + 1

@@ -315,7 +315,8 @@ impl Program {
 
     /// Completes each `other` table that names no program, so that it runs this one.
     ///
-    /// `args` and `start` are the usual reasons for such a table, as for the founder of a cluster. So they stay out.
+    /// `args` and `start` are not inherited. Such a table usually exists to change them, for example for the server
+    /// that founds the cluster.
     pub(crate) fn pass_on_keys(&mut self) {
         for other in self.other.iter_mut().filter(|other| other.sources().next().is_none()) {
             other.go.clone_from(&self.go);
@@ -374,7 +375,8 @@ impl Scenario {
         self.program.is_some()
     }
 
-    /// Whether it asks that only a majority is healed after the faults. Programs are all healed.
+    /// Whether the scenario asks to heal only a majority after the faults. In a cluster of programs, all nodes are
+    /// healed.
     #[doc(hidden)]
     #[must_use]
     pub fn heals_a_majority(&self) -> bool {

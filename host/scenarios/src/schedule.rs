@@ -98,8 +98,8 @@ impl Scenario {
     pub fn schedule(&self) -> Overrides {
         let mut overrides = Overrides::default();
         for (key, setting) in &self.node {
-            // `check_schedule` has refused wrong values, except in stored runs and in a program's own settings. There
-            // the seed draws the part.
+            // `check_schedule` has refused wrong values, except in stored runs and in a program's own settings. A wrong
+            // value is ignored, so the seed draws that part.
             drop(overrides.set(key, setting));
         }
         overrides

@@ -24,7 +24,7 @@ use std::fmt::Write as _;
 /// 1.
 pub type Boots = Vec<(u32, Vec<u8>)>;
 
-/// The parameters of a world.
+/// The parameters of a *world*: the simulated nodes and clients of one run.
 #[derive(Clone, Debug)]
 pub struct Setup {
     /// The seed of the nodes' random streams.

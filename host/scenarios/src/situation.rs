@@ -86,6 +86,7 @@ impl Situation {
             quick: mixed.network.latency != scenario.network.latency,
             client_slowdown: mixed.faults.client_slowdown.first().copied().filter(|factor| *factor > 1),
             survive: Some(mixed.disk.survive).filter(|survive| *survive != scenario.disk.survive),
+            // A seed changes no key of the operator except `gives_up`.
             gives_up: mixed.operator != scenario.operator,
             settings,
             ..Self::default()

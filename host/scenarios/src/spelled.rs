@@ -16,7 +16,7 @@ pub struct Spelled<T> {
 
 /// The value of a key that keeps its text.
 pub trait Value: Sized {
-    /// The right form, for a file that has no text there.
+    /// Describes the expected value, for the error about a file that has no string there.
     const EXPECTED: &str;
 
     /// Reads the text. The error names the key, and the right form.
@@ -56,7 +56,7 @@ impl<'de, T: Value> Deserialize<'de> for Spelled<T> {
     }
 }
 
-/// Reads a value from a text, if the errors of its type are whole sentences.
+/// Deserializes a string, and parses it. The errors of `T` are reported unchanged, so they must be whole sentences.
 pub(crate) fn from_text<'de, D: Deserializer<'de>, T: FromStr<Err = String>>(
     from: D,
     expected: &'static str,

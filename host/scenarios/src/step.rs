@@ -130,7 +130,7 @@ impl Step {
             fact.check(scenario.nodes, scenario.client_count())?;
         }
         self.act.check(scenario)?;
-        // The page starts no run of programs, so it needs no code for this check.
+        // The web page starts no run of programs, so it needs no code for this check.
         #[cfg(not(target_family = "wasm"))]
         self.act.check_operator(scenario)?;
         Ok(())

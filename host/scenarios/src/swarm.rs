@@ -18,6 +18,8 @@
 //!
 //! The nodes are either *guests*, Raft nodes written for raftbox, or *programs*, ordinary servers. Programs can have an
 //! *operator*, which sends the requests that change their members.
+//!
+//! A *move* is a prepared sequence of faults for programs. A *dense* seed has several times as many faults as usual.
 
 use crate::moves::{EACH_LEADS, Move};
 use crate::{FaultKind, FaultTrait, Network, Scenario, Setting};
@@ -43,32 +45,33 @@ const LEFT_OUT_IF_QUIET: Ratio = Ratio { times: 15, of: 16 };
 /// In a quiet seed, changes of members come this many times as often, because they end sooner.
 const MEMBER_FAULT_SPEEDUP_IF_QUIET: u64 = 4;
 
-/// The share of quiet seeds in which the operator gives up a change. In other seeds, a restart or a snapshot would
-/// erase its traces.
+/// The share of quiet seeds in which the operator gives up a change. Other seeds never do that, because a restart or a
+/// snapshot would soon erase the traces of the abandoned change.
 const GIVES_UP: Ratio = Ratio { times: 1, of: 2 };
 
 /// The remainders of the seeds that have moves, modulo [`MOVE_SEED_PERIOD`]. Those seeds leave out most other faults,
-/// because a move needs a steady cluster. They are not drawn, so that each small search has its share. One is even and
-/// one is odd, because the rules of a disk alternate.
+/// because a move needs a steady cluster. They are fixed instead of drawn, so that even a search of a few seeds has
+/// some. One is even and one is odd, because the default of `disk.names` differs between even and odd seeds.
 const MOVE_SEEDS: [u64; 2] = [2, 5];
-/// The same for moves that vary, which have more to try. A cluster with an operator needs the third seed for its
-/// changes.
+/// The same for moves with `vary`, which have more variations to try. A cluster with an operator does not use this
+/// list, because it needs the third seed for changes of members.
 const VARIED_MOVE_SEEDS: [u64; 3] = [2, 5, 7];
 const MOVE_SEED_PERIOD: u64 = 8;
-/// A *quick* seed takes its latencies and the times of its syncs from this part of their ranges, at the short end.
+/// A *quick* seed takes its latencies and the times of its syncs from the lowest 1/8 of their ranges.
 const QUICK_PART: u64 = 8;
 /// The share of dense seeds that are quick. Their clusters commit something even between two faults.
 const QUICK_IF_DENSE: Ratio = Ratio { times: 1, of: 2 };
 /// The fewest servers with which a cluster survives the moves that cut one off.
 const MOVE_SERVERS_MIN: u32 = 3;
-/// The share of the other seeds that end with the move `each-leads`.
+/// The share of the seeds without other moves that end with the move `each-leads`.
 const ENDS_WITH_EACH_LEADING: Ratio = Ratio { times: 1, of: 2 };
 
 /// The setting that says how long a log gets before a node takes a snapshot. Seeds also draw it with `at` of the random
 /// fault `compact`.
 pub(crate) const SNAPSHOT_BYTES: &str = "snapshot_bytes";
 
-/// The random faults that ask a Raft guest for something. Programs need an operator or a lever for them.
+/// The random faults that ask a Raft guest for something. Programs need an operator or a hook in their Raft library for
+/// them.
 pub const FAULTS_OF_GUESTS: [&str; 4] = ["compact", "members", "replace", "transfer"];
 
 /// One millisecond, in the unit of a [`Span`]. Each drawn interval is a multiple of it.
@@ -238,7 +241,7 @@ fn vary_faults(mixed: &mut Scenario, densities: &[u32], seed: u64) {
         client.admin.retain(|admin| !operator_draw(seed, &admin.request).happens(left_out));
     }
 
-    // Such seeds make their own choice among all kinds.
+    // A seed with moves and a quiet seed ignore `unwanted_kinds`, and draw again which kinds they leave out.
     if has_moves {
         make_room_for_moves(mixed, seed);
     } else if is_quiet {
@@ -287,7 +290,8 @@ fn vary_intervals(mixed: &mut Scenario, draws: &mut NumberedDraws) -> Vec<FaultK
             continue;
         }
 
-        // Bursts and the kinds of programs take no number, so the other draws are the same with and without them.
+        // Bursts and the kinds of programs do not use `NumberedDraws`, so the other draws are the same with and without
+        // them.
         let mut draw = if kind == FaultKind::Burst {
             Draw::new(draws.seed, Concern::Burst, [0; 3])
         } else if kind.has_trait(FaultTrait::ProgramsOnly) {
@@ -307,14 +311,16 @@ fn vary_intervals(mixed: &mut Scenario, draws: &mut NumberedDraws) -> Vec<FaultK
         *interval = Span(milliseconds.max(1) * MILLISECOND);
     }
 
-    // A restart wipes out the bugs that live in memory, so a seed without crashes has none at rare moments either.
+    // A restart wipes out the bugs that live in memory, so a seed without `crash` also leaves out `rare`, which crashes
+    // nodes too.
     if unwanted_kinds.contains(&FaultKind::Crash) {
         unwanted_kinds.push(FaultKind::Rare);
     }
     unwanted_kinds
 }
 
-/// Shortens the gaps of all kinds by one factor. The draws for the single kinds average out, so no seed would be dense.
+/// Shortens the gaps of all kinds by one factor. Without that no seed would be dense, because the draws for the single
+/// kinds average out.
 ///
 /// Only a dense seed keeps the key `density`, with its own factor.
 fn draw_density(mixed: &mut Scenario, densities: &[u32], seed: u64) {
@@ -506,6 +512,7 @@ mod tests {
             mixed.faults.intervals_mut().iter().for_each(|(kind, _)| *seen.entry(kind.key()).or_insert(0) += 1);
         }
         assert_eq!(seen.len(), all);
+        // Of 200 seeds, about a quarter keep each of these two kinds, and about two thirds keep any other.
         for kind in ["members", "replace"] {
             let times = seen.remove(kind);
             assert!(times.is_some_and(|times| (20..70).contains(&times)), "{kind}: {times:?}");

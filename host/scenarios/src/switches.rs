@@ -69,7 +69,8 @@ pub(super) fn apply(under: &Table, over: &mut Table) -> Result<(), UndescribedFa
     }
     own.retain(|key, value| !(value.is_bool() && Faults::KINDS.contains(&key)));
 
-    // The list of `own` replaces the one below when the tables are merged. So it gets all kinds, unless it has them.
+    // The list of `own` replaces the one below when the tables are merged. So it must also get the inherited kinds. If
+    // no kind is off, it can stay as it is.
     if off.is_empty() && inherited.is_empty() {
         return Ok(());
     }

@@ -51,7 +51,7 @@ pub struct Lesson {
     pub sides: Vec<Vec<Beat>>,
     /// The question and the answer of its printable exercise, or nothing.
     pub exercise: Vec<Beat>,
-    /// Its task in the sandbox.
+    /// Its task in the *sandbox*, the web page on which the student controls a run.
     pub task: Option<Task>,
     /// Its file.
     pub source: Source,

@@ -5,8 +5,8 @@
 //!
 //! - *Guests* are Raft nodes written for raftbox. They report each change of their state as a *note*.
 //! - *Programs* are ordinary servers. raftbox reads their state from the lines that they log, or from *reports* such as
-//!   `append` and `apply`, which they print or a hook in their Raft library sends. A logged role or commit index is
-//!   translated into the note that a guest would write.
+//!   `append` and `apply`, which they print or a *tap*, a hook in their Raft library, sends. A logged role or commit
+//!   index is translated into the note that a guest would write.
 //!
 //! A *turn* is one call into a node. Some facts, such as `S1 prints ready`, are true only until the next turn begins.
 
@@ -89,13 +89,15 @@ pub struct Facts {
     only_client_entries: bool,
     /// The kinds of notes that the nodes have written.
     notes: NoteKinds,
-    /// Whether any server has reported an entry of its log, and one that it applies.
+    /// Whether any server has sent the report `append`.
     has_append_facts: bool,
+    /// Whether any server has sent the report `apply`.
     has_apply_facts: bool,
     /// Whether a leader appended an empty entry.
     has_no_op_entries: bool,
-    /// The nodes that steps call `leader` and `crashed` now.
+    /// The node that the steps of a scenario call `leader` now.
     leader_alias: NodeId,
+    /// The node that they call `crashed` now.
     crashed_alias: NodeId,
     /// The number of lines that each program has printed.
     lines: Map<Endpoint, u64>,
@@ -112,9 +114,9 @@ pub struct Facts {
     /// The node that last became the leader.
     elected: Option<NodeId>,
     cuts: Cuts,
-    /// The members of programs.
+    /// The membership of each server, if the nodes are programs.
     roster: Roster,
-    /// The machines of their main Raft group.
+    /// The machines of the main Raft group, which is that of the table `[program]`.
     group: NodeSet,
 }
 
@@ -293,7 +295,8 @@ impl Facts {
         self.notes.lacks(kind).then_some(note)
     }
 
-    /// If the nodes are programs and nothing tells raftbox this quantity, names what would. A browser runs no programs.
+    /// Returns the source that this quantity needs, such as a log rule, if the nodes are programs that lack it. In a
+    /// browser it returns `None`, because a browser runs no programs.
     pub(crate) fn missing_source(&self, quantity: Quantity) -> Option<&'static str> {
         let logs = self.logs.as_ref().filter(|_| !cfg!(target_family = "wasm"))?;
         let (is_known, source) = match quantity {
@@ -324,7 +327,7 @@ impl Facts {
 
         // A browser runs no programs.
         if !cfg!(target_family = "wasm") && self.logs.is_some() {
-            // Each cause begins a turn, except a decision within one.
+            // A *cause* is an input, such as a message. Each begins a turn, except `Decide`, which happens within one.
             if matches!(observed.event, Event::Cause(cause) if !matches!(cause, Cause::Decide { .. })) {
                 self.end_turn();
             }
@@ -371,7 +374,8 @@ impl Facts {
         }
     }
 
-    /// Makes the events so far too old for a fact about the last turn.
+    /// Forgets the lines, reports and rare actions of the last turn, so that facts such as `S1 prints ready` become
+    /// false.
     #[doc(hidden)]
     pub fn end_turn(&mut self) {
         for watched in &mut self.watched_texts {
@@ -529,7 +533,8 @@ impl Facts {
         self.nodes.get(node).map_or(0, Node::vote)
     }
 
-    /// Whether a node has all entries of another node's log. If it has the last one, it has the others too (5.3).
+    /// Whether a node has all entries of another node's log. If it has the last one, it has the others too (Raft paper,
+    /// 5.3).
     pub(super) fn has_log(&self, node: NodeId, of: NodeId) -> bool {
         let (Some(own), Some(other)) = (self.nodes.get(node), self.nodes.get(of)) else { return false };
         let last = other.log.last();

@@ -61,7 +61,7 @@ impl QuantityRef {
         }
     }
 
-    /// Returns the quantity. S1 stands in for the nodes `leader` and `crashed`.
+    /// Returns the quantity. S1 stands in for an alias.
     pub(super) fn unresolved(self) -> Quantity {
         self.quantity
     }

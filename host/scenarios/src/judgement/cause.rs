@@ -7,8 +7,8 @@
 //! S1 lost 1 of 20 entries.          ──▶   # lost # of # entries.
 //! ```
 //!
-//! The result files of searches store the key. So a change of a key splits its cause when `raftbox merge` joins the
-//! files of two versions.
+//! The result files of searches store the key. Suppose that a new version computes another key for the same failure.
+//! Then `raftbox merge` reports two causes when it joins the files of both versions.
 
 use raftbox_check::{Breach, BreachKind, Caveat};
 use serde::{Deserialize, Serialize};
@@ -21,13 +21,14 @@ impl CauseKey {
     /// Returns the key of a violation.
     #[must_use]
     pub fn of(breach: &Breach) -> Self {
-        // Logs and facts describe one bug in different words, and it can break several properties.
+        // A known bug of a Raft library is one cause, although its messages differ and it can violate several
+        // properties.
         if let Some(bug) = breach.library_bug() {
             return Self(bug.to_string());
         }
 
         let mut breach = breach.clone();
-        // These depend on the faults and the members of a run, and not on the bug.
+        // Caveats are remarks in the message. These depend on the faults and the members of a run, and not on the bug.
         breach
             .caveats
             .retain(|caveat| !matches!(caveat, Caveat::PosixNames | Caveat::Names(_) | Caveat::DamagedDisk(_)));

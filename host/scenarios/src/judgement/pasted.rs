@@ -3,8 +3,9 @@
 //! Only the values that differ from seed to seed are wildcards: numbers and machines. So `S2 lost 17@3` matches
 //! `S1 lost 9@2`. But `crc32` and `main.go:5` match only themselves.
 
-/// These stand for a number and for a list of machines. A printed message has no control characters.
+/// The wildcard for a number. A printed message has no control characters.
 const NUMBER: &str = "\u{1}";
+/// The wildcard for one machine, or for a list such as `S1, S2 and S4`.
 const MACHINES: &str = "\u{2}";
 
 /// The fewest hexadecimal digits of a hash. A shorter word, such as `e2e`, is a name.
@@ -20,7 +21,7 @@ pub(super) fn matches(pasted: &str, property: &str, message: &str) -> bool {
     contains(message, pasted) || has_words && contains(&with_wildcards(message), pattern)
 }
 
-/// Removes the words that the command prints before a message, such as `✗ 12 seeds: commit-rule by event 411:`.
+/// Removes the words that `raftbox` prints before a message, such as `✗ 12 seeds: commit-rule by event 411:`.
 fn without_labels<'a>(mut pattern: &'a str, property: &str) -> &'a str {
     let labels = [
         "✗".to_owned(),
@@ -29,7 +30,7 @@ fn without_labels<'a>(mut pattern: &'a str, property: &str) -> &'a str {
         format!("{NUMBER},{NUMBER} seeds:"),
         format!("{NUMBER},{NUMBER},{NUMBER} seeds:"),
         format!("{property} by event {NUMBER}:"),
-        // The steps of a shrunk walk have these two.
+        // These two labels appear in the list of steps that shrinking prints for a run of random steps.
         format!("! {property}:"),
         format!("{property}:"),
     ];
@@ -82,7 +83,8 @@ fn is_number(word: &str) -> bool {
     word.starts_with(char::is_numeric) || is_hash && word.contains(char::is_numeric)
 }
 
-/// Whether the next number names the bug: as an exit code, or as a line of a source file.
+/// Whether the number after `text` is an exit code or a line of a source file. Such a number identifies the bug, so it
+/// is no wildcard.
 fn precedes_fixed_number(text: &str) -> bool {
     let extension =
         text.strip_suffix(':').and_then(|file| file.rsplit_once('.')).map_or("", |(_, extension)| extension);
@@ -117,6 +119,7 @@ mod tests {
         {
             assert!(!matches(pasted, "rule", message), "{pasted}");
         }
+        // Labels alone match nothing, and the label of another property is not removed.
         for pasted in ["✗ 20 seeds:", "✗ 20 seeds: rule by event 12:", "! rule:", "✗ 20 seeds: other: S3 ends with"]
         {
             assert!(!matches(pasted, "rule", message), "{pasted}");

@@ -39,10 +39,12 @@ pub const MOVES: [&Move; 11] = [
     &EACH_LEADS,
 ];
 
-/// The second faults of a server whose role changes, of one that saves a snapshot, and of one that starts.
+/// The second faults of a server whose role changes.
 const CLOCK_FAULTS: &[FaultKind] = &[FaultKind::Clock];
+/// The second faults of a server that saves a snapshot.
 const DISK_FAULTS: &[FaultKind] =
     &[FaultKind::WriteFails, FaultKind::SyncFails, FaultKind::ReadFails, FaultKind::OpenFails];
+/// The second faults of a server that starts.
 const STARTUP_FAULTS: &[FaultKind] = &[FaultKind::ReadFails, FaultKind::OpenFails];
 
 /// Each key gets a value, and nothing else changes it.
@@ -139,7 +141,8 @@ const LATE_FORWARD: Move = Move {
             Do(Send(Chosen, WriteNext)),
             Await(Forwarded),
             Do(Disturb(Chosen)),
-            // This succeeds only after the first copy, so a second copy brings an old value back.
+            // This compare-and-set succeeds only after the first copy of the write. A second copy then restores the
+            // overwritten value.
             Do(Send(Leader, Swap)),
             Await(RequestEnds),
             Do(Pull(Leader, Resume(Applying))),
@@ -170,7 +173,8 @@ const CATCH_UP: Move = Move {
             Do(Send(Leader, Delete)),
             Await(RequestsEnd),
             Await(CaughtUp(Rest)),
-            // The follower can depose the leader when it returns. So no other server may have its entries either.
+            // The follower can depose the leader when it returns. So all other servers must drop the entries that it
+            // lacks, or the next leader would need no snapshot.
             Do(Pull(Leader, Compact)),
             Do(Pull(Rest, Compact)),
             Await(HasSnapshot(Leader)),
@@ -214,11 +218,11 @@ const SLOW_SNAPSHOT: Move = Move {
 };
 
 const BEGIN_APPLYING: &[Instruction] = &[Do(Send(Leader, WriteNext)), Await(Applies(Chosen))];
-/// The writes so far survive, and the later ones never happen.
+/// Crashes and restarts the follower. All its writes so far survive, so the crash only prevents the later ones.
 const CRASH_AND_RECOVER: &[Instruction] =
     &[Do(Crash(Chosen)), Do(Restart(Chosen, Some(Survive::All))), Await(RequestsEnd), Await(CaughtUp(Chosen))];
 
-/// A state machine on disk that saves its index and its data apart.
+/// A state machine on disk that does not save its applied index and its data atomically.
 const CRASH_IN_APPLY: Move = Move {
     name: "crash-in-apply",
     sentence: "A follower loses power while it applies an entry: at its first, its second and its third sync.",
@@ -279,7 +283,7 @@ const LONELY_START: Move = Move {
     ]],
 };
 
-/// Clients see only the data of leaders, unless followers answer reads.
+/// Makes the chosen follower the leader, and reads all keys from it. Otherwise clients may never see its data.
 const LEAD_AND_ANSWER: &[Instruction] = &[
     Do(HoldClients),
     Await(CaughtUp(Chosen)),

@@ -66,7 +66,7 @@ pub enum Action {
     /// They lose power while their syncs stall, and start again without their unsynced data.
     LoseUnsynced(Who),
 
-    /// Their libraries get a lever.
+    /// Their Raft libraries get a command.
     Pull(Who, Lever),
     /// The present leader is asked to hand over to this server, unless that is the leader.
     TransferTo(Who),
@@ -75,7 +75,8 @@ pub enum Action {
     HoldClients,
     /// The built-in client sends a request to this server. Another kind of client cannot, and the move goes on.
     Send(Who, Request),
-    /// It reads each key at this server, and also sends the request of the move's [variation](super::Variation).
+    /// The built-in client reads each key at this server, and also sends the request of the move's
+    /// [variation](super::Variation).
     Test(Who),
     /// They get the second fault of that variation, if it has one.
     Disturb(Who),
@@ -112,7 +113,7 @@ impl Action {
 
 /// A request of a move. Those for a single key use the move's *current key*.
 ///
-/// `EarlySwap` and `Swap` are a pair whose repetition shows. If the key has the value a:
+/// `EarlySwap` and `Swap` together reveal a server that applies entries twice. If the key has the value a:
 ///
 /// ```text
 ///                        applied once    applied again, to the result
@@ -174,7 +175,7 @@ pub enum State {
     Syncs(Who, u32),
     /// It has no sync under way.
     DiskIsIdle(Who),
-    /// Its work has run into the stall of a lever.
+    /// It has begun work that a `Lever::Stall` blocks, such as applying an entry.
     Waits(Who),
     /// It has taken the snapshot for which a lever has asked.
     HasSnapshot(Who),
@@ -190,20 +191,21 @@ pub enum State {
     RequestsEnd,
     /// One of them has ended since the wait began, or none is open.
     RequestEnds,
-    /// The leader's work has run into a stall while a request of the move is open. If all end first, the move misses.
+    /// A `Lever::Stall` blocks the leader's work while a request of the move is open, so a follower has forwarded that
+    /// request. If all requests end first, the move has missed its situation.
     Forwarded,
 
-    /// The move's patience is over. This is the only wait for a time.
+    /// The move's time limit for one wait has passed. This is the only wait for a time.
     LongTime,
 
-    // Only for the recipes of `--harm`.
+    // Only for the flag `--harm`, whose moves turn a broken rule of Raft into visible damage.
     /// The last durable entry of the successor is of its own term.
     SuccessorSavesOwnEntry,
     /// The followers have committed entries that only the leader had when the wait began: three, and this many more.
     OldEntriesCommitted(u64),
     /// The successor leads again, and has committed as many entries as any follower had when the wait began.
     SuccessorReturns,
-    /// A server other than the successor has committed three entries beyond the leader's first log. It becomes the
+    /// A server other than the successor has committed three entries beyond the leader's original log. It becomes the
     /// successor.
     Overtaken,
 }

@@ -30,7 +30,7 @@ impl TestRequest {
     /// All requests.
     pub const ALL: [Self; 3] = [Self::Put, Self::Delete, Self::CompareAndSet];
 
-    /// Returns its value of the key `ask`.
+    /// Returns its word in the key `ask` of the step `move`.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -55,7 +55,8 @@ pub enum SecondFault {
 }
 
 impl SecondFault {
-    /// Returns the fault of a kind, if a move can have it. A jump of the clock and a failing call use their arguments.
+    /// Returns the fault of a kind, if a move can have it. Only a clock fault uses `jump`, and only a failing read or
+    /// open uses `nth`.
     #[must_use]
     pub fn of(kind: FaultKind, jump: Jump, nth: u8) -> Option<Self> {
         match kind {
@@ -68,7 +69,7 @@ impl SecondFault {
         }
     }
 
-    /// Returns the kind of random fault that does the same. Its key is the value of the key `also`.
+    /// Returns the kind of random fault that does the same. The step `move` names that kind in its key `also`.
     #[must_use]
     pub fn kind(self) -> FaultKind {
         match self {

@@ -130,6 +130,7 @@ mod tests {
         let mut header = Header::new(Plan { scenario, seed: 7, interventions: Vec::new() }, "a".into());
         assert_eq!(header.identity(6), header.identity(5), "a plan that format 6 does not affect keeps its digest");
 
+        // Format 6 affects only a plan that heals a majority (`core`) and switches off a fault such as `pause`.
         header.plan.scenario.faults.core = true;
         header.plan.scenario.faults.without = vec!["pause".into()];
         let identities = [1, 2, 3, 4, 5, 6].map(|format| header.identity(format));

@@ -92,7 +92,7 @@ impl Scenario {
         if !self.has_programs() {
             return self.refuse_keys_that_need_programs();
         }
-        // The page only opens recorded runs of programs, and starts none. So it needs no code for these checks.
+        // The web page only opens recorded runs of programs, and starts none. So it needs no code for these checks.
         if cfg!(target_family = "wasm") {
             return Ok(());
         }

@@ -202,7 +202,8 @@ impl Program {
         }
     }
 
-    /// Checks what a table with the protocol `adapter` needs.
+    /// Checks a table with the protocol `adapter`. An *adapter* is the user's code through which the built-in client
+    /// calls the servers.
     pub(super) fn check_adapter(&self, table: ProgramKey) -> Checked {
         if table.top_level() != ProgramKey::Client {
             return wrong_key("protocol", "only a client can have an adapter; use a program of your own here");

@@ -25,7 +25,8 @@ pub enum Hosts {
 impl Hosts {
     /// Returns the names of a machine whose server has this number. The first one is its host name.
     ///
-    /// The number differs from `node` after the operator has replaced the server.
+    /// The number differs from `node` after the simulated administrator has replaced the server by one with a new
+    /// number.
     #[must_use]
     pub fn names(&self, node: NodeId, number: u32) -> Vec<String> {
         let text = match self {
@@ -130,6 +131,7 @@ mod tests {
     #[test]
     fn a_pattern_follows_the_number_of_a_server_and_a_list_its_machine() {
         let names = |hosts, number| read(hosts).unwrap().hosts.unwrap().names(2, number);
+        // The machine is always S2. The second argument is the number of its server.
         assert_eq!(names("'db-{node0} db-{node0}.local'", 2), ["db-1", "db-1.local"]);
         assert_eq!(names("'node{node}'", 12), ["node12"]);
         assert_eq!(names("['alpha', 'beta b', 'spare']", 12), ["beta", "b"]);

@@ -173,8 +173,9 @@ impl Scenario {
         }
     }
 
-    /// The built-in client counts its values from 1, so old data of an earlier run has the same ones. Such data can
-    /// come from `files` or from `[setup]`. A user's own client may write a server's default.
+    /// Whether each value that a client writes is certainly new to the cluster. The built-in client counts its values
+    /// from 1, so old data from `files` or `[setup]` can have the same ones. A user's own client may write a value that
+    /// a server has by default.
     fn clients_write_only_new_values(&self) -> bool {
         self.programs().all(|(key, program)| match key {
             ProgramKey::Server | ProgramKey::OtherServer(_) => program.files.is_empty(),
@@ -184,7 +185,8 @@ impl Scenario {
         })
     }
 
-    /// Whether events show each fault. No event shows that a message or a sync waits, and the checkers skip levers.
+    /// Whether events show each fault. No event shows that a message or a sync waits, and the checkers ignore *levers*,
+    /// the commands to a server's Raft library.
     fn events_show_all_faults(&self) -> bool {
         let mut hidden_kinds =
             FaultKind::all_with(FaultTrait::Delay).chain([FaultKind::Stall, FaultKind::Lag, FaultKind::Moves]);
@@ -207,7 +209,8 @@ impl Scenario {
 
     /// Returns the checks of `start`, `restart` and `[setup]`.
     fn start_checks(&self) -> Starts {
-        // Find the machines whose first program waits for its `start`. A reserved one waits for the operator instead.
+        // Find the machines whose first program waits for its `start`. A reserved machine waits until the operator adds
+        // it instead.
         let mut late_starts = BTreeMap::new();
         for node in self.machines() {
             if !self.is_reserved(node)

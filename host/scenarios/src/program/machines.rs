@@ -129,13 +129,14 @@ impl Scenario {
         self.has_programs() && self.possible_programs(node).any(excludes_kind)
     }
 
-    /// Whether a fault of another kind may use this one on a node: no switch and no `without` rules that out.
+    /// Whether this kind of fault may hit a node as a part of another fault. Neither `[faults]` nor the node's programs
+    /// may have switched it off.
     #[must_use]
     pub fn allows(&self, node: NodeId, kind: FaultKind) -> bool {
         !self.faults.is_off(kind) && !self.spares(node, kind)
     }
 
-    /// Whether that is true of each server.
+    /// Whether each server `allows` this kind of fault.
     #[must_use]
     pub fn allows_everywhere(&self, kind: FaultKind) -> bool {
         (1..=self.nodes).all(|node| self.allows(node, kind))

@@ -213,8 +213,8 @@ impl Scenario {
             self.operator.get_or_insert_default();
         }
 
-        // Both talk to the servers as the built-in client does, unless the file says otherwise. An adapter has no
-        // function for their requests.
+        // Both talk to the servers as the built-in client does, unless the file says otherwise. An adapter, the user's
+        // own client code, has no function for their requests.
         let client = self.built_in_clients().find(|client| !client.is_adapter());
         let Some(Program { protocol, port, ports, .. }) = client.cloned() else { return };
         if let Some(operator) = &mut self.operator {
@@ -261,7 +261,8 @@ impl Scenario {
         match kind {
             FaultKind::Members => !self.operator_changes_members(),
             FaultKind::Replace => self.operator.as_ref().is_none_or(|operator| operator.replacements().is_empty()),
-            // Only a run shows whether a tap has the lever of any other kind.
+            // No other kind needs the operator. Some need a hook in the servers' Raft library, but only a run shows
+            // whether that exists.
             _ => false,
         }
     }

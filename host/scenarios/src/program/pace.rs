@@ -18,8 +18,9 @@ use std::str::FromStr;
 use toml::{Table, Value};
 
 const CHAOS: &str = "chaos";
+/// The changes to the profile `chaos` for real servers.
 const CHANGES_FOR_PROGRAMS: &str = include_str!("../../profiles/chaos-of-programs.toml");
-/// More changes to the profile, for a cluster with an operator.
+/// More changes to the profile, for a cluster with an *operator*, which changes the members.
 const CHANGES_FOR_OPERATOR: &str =
     "faults.members.every = '1s'\nfaults.replace = { every = '4s', lasts = ['0s', '300ms'] }";
 /// The election time that `CHANGES_FOR_PROGRAMS` and `CHANGES_FOR_OPERATOR` assume. Their times are scaled to that of
@@ -52,7 +53,8 @@ impl Pace {
     /// that.
     #[must_use]
     pub fn rounded(self) -> Self {
-        // The border between two steps is their geometric mean, so each step has the same share above and below it.
+        // Round on a logarithmic scale: double `election` while the measured time exceeds √2 times it. Comparing the
+        // squares avoids floats.
         let mut election = SHORTEST_ELECTION;
         while u128::from(self.election).pow(2) > 2 * u128::from(election).pow(2) {
             election *= 2;
@@ -236,6 +238,8 @@ mod tests {
         let faults = &paced.faults;
         let times =
             [paced.duration, faults.from, faults.leader.as_ref().unwrap().every, faults.pause.as_ref().unwrap().every];
+        // The profile has `for = "8s"` and a leader fault every 1.5 s. Both double, and `for` gets the start of 1 s
+        // too.
         assert_eq!(times.map(|time| time.to_string()), ["17s", "1s", "3s", "7s"]);
         assert!(faults.without == ["kill"] && faults.crash.as_ref().unwrap().within_turn.to_string() == "1/2");
     }

@@ -279,6 +279,7 @@ mod tests {
 
     #[test]
     fn a_text_that_would_not_work_is_refused_with_its_place() {
+        // Each row has more keys for `[program]` and `[client]`, and then the line, the column and a part of the error.
         for (program, client, place, why) in [
             ("args = ['a', '{node-1}']", "", "3:14", "available: {node}, {node0}"),
             ("args = ['{ node }']", "", "3:9", "no placeholder { node }"),

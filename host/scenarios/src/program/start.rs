@@ -139,6 +139,7 @@ mod tests {
 
     #[test]
     fn a_wrong_key_is_refused_with_its_place() {
+        // Each row replaces `old` by `new` in `FILE`, and has the line, the column and a part of the expected error.
         for (old, new, place, why) in [
             ("a leader is known", "later", "4:9", "expected a quantity"),
             ("a leader is known", "S3 has printed x", "4:1", "S3"),

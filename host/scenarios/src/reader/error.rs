@@ -93,7 +93,8 @@ impl de::Error for ValueError {
 }
 
 impl ValueError {
-    /// Puts the key or the index of a value before the path. The first call is that for the wrong value itself.
+    /// Puts the key or the index of a value before the path. The first call gets the wrong value itself, and records
+    /// its description.
     pub(super) fn within(mut self, part: PathPart, value: &Value) -> Self {
         if self.path.is_empty() {
             self.found = match value {

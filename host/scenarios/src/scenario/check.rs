@@ -80,7 +80,7 @@ impl Scenario {
         Ok(())
     }
 
-    /// Checks whether the nodes and clients of steps under `key` exist.
+    /// Checks a list of steps against this scenario. `key` is the path of the list: `step` for the scenario's own.
     ///
     /// # Errors
     /// The first wrong step.

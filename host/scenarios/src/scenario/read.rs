@@ -105,6 +105,7 @@ impl Scenario {
         let mut file_table = reader::parse(file, text)?;
 
         // The file must be valid without its profile and its variants.
+        // A *switch*, such as `crash = false`, refers to the profile, so it is left out here.
         let mut without_switches = file_table.clone();
         switches::remove(&mut without_switches);
         let (file_alone, _) = Self::from_table(without_switches).map_err(wrong_value)?;
@@ -164,7 +165,7 @@ impl Scenario {
         let seed = seed::take(&mut table)?;
         let mut scenario: Self = reader::read(&table.into())?;
         scenario.fill_operator_defaults();
-        // The page starts no programs, and the scenario of a recorded run is complete.
+        // The web page starts no programs, and the scenario of a recorded run is complete.
         if let Some(program) = scenario.program.as_mut().filter(|_| !cfg!(target_family = "wasm")) {
             program.pass_on_keys();
         }
@@ -208,7 +209,7 @@ fn fit_profile_to_programs(profile: &mut toml::Table, has_client: bool) {
 /// Returns the mistake of a key, with its place.
 fn locate_mistake(file: &str, OwnFile { text, variant }: OwnFile<'_>, WrongKey { key, what }: WrongKey) -> Mistake {
     let Some(variant) = variant else { return Mistake::at(file, text, find(text, &key), what) };
-    // The numbers of steps count those of the file too.
+    // The index of a step includes the steps of the file, so it does not fit the variant's own list.
     let offset = find(text, &format!("variant.{variant}.{key}")).filter(|_| !key.starts_with("step."));
     mistake_in_variant(file, text, variant, offset, &what)
 }

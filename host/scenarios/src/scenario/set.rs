@@ -52,7 +52,7 @@ fn set_in<T: Serialize + DeserializeOwned>(table: &mut T, key: &str, text: &str)
         reader::read_table::<T>("", "", changed).map_err(|mistake| mistake.what)
     };
 
-    // Only the key knows whether `0` is a number or a share.
+    // Try the text as a TOML value first, and then as a string. For example, `0` can be a number or the share `"0"`.
     if let Ok(value) = text.parse::<Value>()
         && let Ok(changed) = with_value(&value)
     {

@@ -296,7 +296,7 @@ impl Scenario {
                 has_log_rule || self.operator_changes_members()
             }
             Quantity::Node(OfNode::Term | OfNode::Role | OfNode::Leader | OfNode::Commit, _) => true,
-            // A tap or printed facts report these.
+            // A hook in the server's Raft library reports these, or the server prints them.
             Quantity::Node(OfNode::Log | OfNode::Applied | OfNode::Installed, _) | Quantity::Entry(..) => true,
             Quantity::Answer(client) => self.registers_of(client).is_some(),
             Quantity::Node(..) => false,
@@ -329,6 +329,7 @@ mod tests {
     fn a_key_without_effect_is_refused_and_its_twin_is_not() {
         let other =
             |node| format!("program.other = [{{ go = 'a', nodes = ['S1'] }}, {{ go = 'b', nodes = ['{node}'] }}]");
+        // Each pair has a text with an unused key in its first line, and a similar text that is accepted.
         let of_programs = [
             ("disk.rot = ['*']", "disk.rot = ['*']\nfaults.rot.every = '1s'"),
             ("disk.rot = ['*']\nvariant.b.nodes = 1", "disk.rot = ['*']\nvariant.b.faults.rot.every = '1s'"),

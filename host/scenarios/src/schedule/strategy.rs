@@ -15,9 +15,10 @@ pub enum Strategy {
     OneIn(u32),
     /// A few goroutines lose their priority at a random point. For a while they then give way at each point.
     Priorities,
-    /// The call sites of one group. The next seeds with this strategy take the other groups.
+    /// The call sites are divided into groups, and the run interrupts at those of one group. The next seeds with this
+    /// strategy take the other groups.
     Sites,
-    /// The second one of two uses of the same object.
+    /// The run interrupts at the second of two uses of the same object.
     Pairs,
 }
 

@@ -36,7 +36,7 @@ pub enum Act {
     Pause(Target),
     /// A node resumes.
     Resume(Target),
-    /// Links are cut in this direction.
+    /// The links from the senders in the first list to the receivers in the second are cut.
     Cut(Vec<Name>, Vec<Name>),
     /// Links heal in this direction; all links, if both lists are empty.
     Heal(Vec<Name>, Vec<Name>),
@@ -46,7 +46,7 @@ pub enum Act {
     Isolate(Target, u32),
     /// A clock is set: it jumps, and has this drift in parts per million.
     Clock(Target, Jump, i32),
-    /// A node's clock jumps to its alarm.
+    /// A node's clock jumps ahead, so that its timer runs out.
     Timeout(Target),
     /// A message, or all messages on links in this direction, wait.
     Hold(Mail),
@@ -168,7 +168,7 @@ pub struct Place {
 pub enum Mail {
     /// This one.
     One(MessageName),
-    /// The messages from any of the first to any of the second.
+    /// The messages from any sender in the first list to any receiver in the second.
     Links(Vec<Name>, Vec<Name>),
 }
 
@@ -360,7 +360,8 @@ impl Act {
         matches!(self, Self::Operate(_) | Self::Request(_, Ask { what: Question::Members { .. }, .. }, _))
     }
 
-    /// The servers that a task of the operator, or a request for other members, names by their machines.
+    /// Returns the machines that a task of the operator or a change of members names. An alias such as `leader` is left
+    /// out.
     #[doc(hidden)]
     #[must_use]
     pub fn operated(&self) -> Vec<NodeId> {
@@ -539,7 +540,7 @@ fn check_candidates(candidates: &[Target]) -> Result<(), String> {
 
 fn check_message(message: &MessageName, nodes: NodeId, clients: u32) -> Result<(), String> {
     let MessageName { from, to, .. } = message;
-    // Steps may also change messages of the auditor.
+    // Steps may also change messages of the auditor, which is one more client.
     [*from, *to].into_iter().try_for_each(|end| Name(end).check(nodes, clients + 1))?;
     match (from, to) {
         (Endpoint::Client(_), Endpoint::Client(_)) => Err("clients do not message each other".to_owned()),

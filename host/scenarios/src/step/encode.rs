@@ -1,4 +1,4 @@
-//! A compact binary encoding for the steps of a scenario, so that a run fits into a link.
+//! A compact binary encoding for the steps of a scenario, so that a run fits into a URL.
 //!
 //! Numbers are LEB128 varints: seven bits a byte, the lowest first, and the top bit says that more follow. Signed ones
 //! are first mapped by zigzag, so that 0, -1, 1, -2 become 0, 1, 2, 3. Texts and lists follow their length.

@@ -63,14 +63,14 @@ pub enum Request {
     Snapshot,
     /// A transfer of leadership to a node.
     Transfer(NodeId),
-    /// Nodes become voters, become learners, and are removed.
+    /// A change of members. The sets are the new voters, the new learners, and the nodes to remove.
     Members([NodeSet; 3]),
 }
 
 /// The unsynced writes that survive a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kept {
-    /// Those that a word names.
+    /// The writes that a word such as `"all"` or `"torn"` selects.
     Named(Survive),
     /// Those with a bit in this number. The lowest bit is the oldest write.
     Listed(u32),
@@ -137,8 +137,8 @@ impl Large {
         }
     }
 
-    /// Returns the step with other numbers for its nodes. A node without a new number leaves its sets. Returns `None`
-    /// if the step needs such a node.
+    /// Returns the step with other numbers for its nodes. If `new_id` returns `None` for a node, that node is removed
+    /// from each set. Returns `None` if the step cannot do without it.
     pub fn renamed(mut self, new_id: &mut dyn FnMut(NodeId) -> Option<NodeId>) -> Option<Self> {
         // Rename the single nodes, which the step needs.
         match &mut self {

@@ -1,7 +1,7 @@
 //! Lets a scripted step for real servers name them by their roles, as in `from = ["leader"], to = ["follower"]`.
 //!
-//! [`Name`] and [`Target`] are released, so they cannot get variants. A role is a number that no node has. The
-//! scheduler calls [`Act::with_roles`] when a step is due, so no other code meets these numbers in a run.
+//! [`Name`] and [`Target`] are public API, so they cannot get variants. A role is therefore encoded as a number that no
+//! node has. The scheduler calls [`Act::with_roles`] when a step is due, so no other code meets these numbers in a run.
 
 use super::act::{Act, Mail, Question};
 use super::describe::Words;
@@ -126,6 +126,7 @@ mod tests {
 
     #[test]
     fn programs_have_roles_and_guests_do_not() {
+        // Each row has a step, its sentence, and a part of that sentence once S3 is the leader and S1 the follower.
         for (step, sentence, resolved) in [
             ("do = 'cut', from = ['leader'], to = ['follower', 'C1']", "cut from leader to follower C1", "S3 to S1 C1"),
             ("do = 'transfer', node = 'follower'", "transfer follower C1", "transfer S1"),

@@ -17,6 +17,10 @@
 //!
 //! A run can be shared as a URL, which stores verbs and keys by their indexes in the two lists (see
 //! [`encode`](super::encode)). So new ones are only added at the end.
+//!
+//! Some verbs are only for *programs*, which are ordinary servers. Their *operator* is a simulated administrator, a
+//! *lever* is a command to a hook in their Raft library, and a *move* is a prepared sequence of faults. A *large step*
+//! stands for a whole exchange of the protocol, such as an election.
 
 mod disk;
 mod large;
@@ -345,7 +349,7 @@ impl Table {
         }
     }
 
-    /// The same; two empty lists stand for all links.
+    /// Returns `from` and `to`. Without them it returns two empty lists, which stand for all links.
     fn links(&self) -> Result<Ends, String> {
         self.both_ends().map(Option::unwrap_or_default)
     }

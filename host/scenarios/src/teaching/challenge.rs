@@ -24,13 +24,13 @@ pub struct Challenge {
     pub title: String,
     /// The bug in the nodes.
     pub bug: String,
-    /// The most moves.
+    /// The most moves that a solution may take.
     pub moves: usize,
     /// Hints, the vaguest first.
     pub hint: Vec<String>,
     /// The rule that the nodes break.
     pub rule: String,
-    /// The section with that rule.
+    /// The reference to the section that states that rule.
     pub section: String,
     /// The goal.
     pub goal: Goal,

@@ -16,13 +16,13 @@ pub enum Decision {
     Votes(Option<u64>),
     /// The entries that followers compare.
     Append,
-    /// The copies that the newest leader counts, or another one.
+    /// The copies of an entry that this leader counts. `None` means the newest leader.
     Copies(Option<NodeId>),
     /// The check of the last read.
     Read,
     /// The snapshots that a leader sends.
     Snapshot,
-    /// The last message on a link.
+    /// The last message from the first node to the second.
     Message(NodeId, NodeId),
 }
 
@@ -76,13 +76,13 @@ const EXAMPLES: [&str; 7] = ["copies of S1", "S1 to S2", "entry 4", "from 4", "S
 /// The parts of a figure. It always has the role, the term, the vote and the log of each server.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FigureParts {
-    /// The decision; by default that which has changed the figure.
+    /// The decision to explain. With `None`, it is the one that has changed the figure.
     pub decision: Option<Decision>,
     /// The further details.
     pub details: Vec<Detail>,
     /// The index that is marked.
     pub entry: Option<u64>,
-    /// The first index that is not folded.
+    /// The first log index that is drawn in full. Earlier entries are collapsed.
     pub from: Option<u64>,
     /// The servers; all if it is empty.
     pub servers: Vec<NodeId>,
@@ -99,7 +99,7 @@ impl FigureParts {
         self.details.contains(&detail)
     }
 
-    /// Returns it with the parts in a list.
+    /// Adds the parts in a comma-separated list, such as `"votes, S1"`.
     ///
     /// # Errors
     /// If a part is unknown.

@@ -275,6 +275,7 @@ mod tests {
     fn a_key_that_would_not_work_is_refused_with_its_line() {
         let step = |keys: &str| format!("[[step]]\nat = '1s'\n{keys}\n[operator]");
         Scenario::read("a", FILE, None).unwrap();
+        // Each row replaces `old` by `new` in `FILE`, and has the line and a part of the expected error.
         for (old, new, line, why) in [
             ("voters = 3", "voters = 3\nlearners = 3", 3, "at most 2"),
             ("client.protocol = 'http'", "client.go = '.'", 6, "needs `program`"),

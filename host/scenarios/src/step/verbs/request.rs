@@ -4,7 +4,7 @@
 //! { do = "request", client = "C1", ask = "put", key = "x", value = "3" }
 //! ```
 //!
-//! The verbs `members`, `compact` and `transfer` are requests too, but have no key.
+//! The verbs `members`, `compact` and `transfer` are requests too, but concern no key of the store.
 
 use super::{Table, check_keys};
 use crate::mistake::describe_unknown;
@@ -62,7 +62,7 @@ impl Table {
         }
     }
 
-    /// A client asks for other members.
+    /// A client asks for a change of members.
     pub(super) fn members(&self) -> Result<Act, String> {
         let node = |Name(endpoint): &Name| match endpoint {
             Endpoint::Node(id) => Ok(*id),
