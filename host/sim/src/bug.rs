@@ -1,7 +1,7 @@
 //! Reports a panic of the host, such as a broken invariant, as a bug in raftbox. It is never a verdict on the user's
 //! code.
 //!
-//! The command ends at once, because its released build cannot unwind. The library returns an error.
+//! The `raftbox` command exits at once, because its release build cannot unwind. The library returns an error.
 
 use crate::engine::Abort;
 use std::cell::Cell;

@@ -1,4 +1,4 @@
-//! The cache folder: compiled modules, Go programs, and what the command unpacks.
+//! The cache folder: compiled modules, Go programs, and the files that the `raftbox` command unpacks.
 //!
 //! | path | contents |
 //! |---|---|
@@ -344,7 +344,8 @@ pub fn trim(cache: &Path, limit: u64) -> u64 {
     total_bytes - remaining_bytes
 }
 
-/// Whether it is time for the next [`trim`]. That reads the sizes of all files, which takes longer than a small run.
+/// Whether it is time for the next [`trim`]. A trim reads the sizes of all files, which takes longer than a small run.
+/// A result of `true` restarts the pause.
 #[doc(hidden)]
 #[must_use]
 pub fn is_due(cache: &Path) -> bool {

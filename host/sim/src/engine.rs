@@ -7,6 +7,8 @@
 //! calls are synchronous. Each engine has its own way to load modules.
 //!
 //! [`Host`], [`raftbox_abi::boundary::IMPORTS`] and the guest's [`raftbox_abi::Imports`] list the same imports.
+//!
+//! A *program* is an ordinary server on a simulated machine. Its engine implements the same traits.
 
 #[cfg(feature = "native")]
 pub mod native;

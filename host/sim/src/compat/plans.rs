@@ -73,7 +73,8 @@ impl<E: Engine<Turn>> Simulation<E> {
     }
 }
 
-/// Runs recorded causes again, in a fresh world, with no scheduler.
+/// Runs the recorded inputs (*causes*) of a run again, in a fresh world, with no scheduler. Returns the record and the
+/// number of calls into nodes.
 ///
 /// # Errors
 /// If the engine failed.

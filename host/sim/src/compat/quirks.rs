@@ -15,7 +15,7 @@ use raftbox_scenario::plan::Header;
 pub(crate) struct Quirks {
     /// The nodes outside the healed majority can get a kind of fault that is switched off.
     pub(crate) core_ignores_switches: bool,
-    /// A run of programs ends without a census of its servers.
+    /// A run of programs ends without a *census*, a count of each server's memory, tasks and descriptors.
     pub(crate) has_no_census: bool,
     /// A sequence of random steps (a walk) never interrupts a snapshot or a request on purpose.
     pub(crate) walks_never_interrupt: bool,
@@ -23,13 +23,15 @@ pub(crate) struct Quirks {
     pub(crate) ignores_lagging_members: bool,
     /// A split vote counts each node as a voter.
     pub(crate) split_vote_ignores_members: bool,
-    /// A cluster of programs has no operator. So its built-in client does not learn when the random faults begin.
+    /// A cluster of programs has no *operator*, the client that changes its members. So its built-in client does not
+    /// learn when the random faults begin.
     pub(crate) has_no_operator: bool,
     /// A client follows every redirect at once, even if two nodes name each other.
     pub(crate) follows_redirects_at_once: bool,
     /// The messages of one sender reach a node in any order after a pause.
     pub(crate) pauses_reorder_messages: bool,
-    /// The audit always waits for all clients. The run ends `settle` after the fault window, even with keys unread.
+    /// The *audit*, the final read of all keys, always waits for all clients. The run ends `settle` after the fault
+    /// window, even with keys unread.
     pub(crate) has_fixed_deadline: bool,
     /// Facts also count the entries that a leader appends by itself.
     pub(crate) facts_count_all_entries: bool,
@@ -71,6 +73,8 @@ impl Quirks {
     pub(crate) fn for_run(header: &Header, identity: &[u8], engine: &impl Engine<Turn>) -> Self {
         // Release 0.1.1 ran the node of 0.1.0 with the scheduler of 0.1.0.
         let has_first_node = header.guests.iter().any(|guest| *guest == RELEASES[0].guest);
+        // The format is the version of the header's encoding. Each release with other behaviour has its own, except for
+        // the two cases with a guard.
         let of_format = match header.format_of(identity) {
             1 => Self::V0_1_0,
             2 if has_first_node => Self::V0_1_0,

@@ -1,4 +1,4 @@
-//! The released interface to the model of a disk's unsynced writes. It forwards to the current model.
+//! The public interface of earlier releases to the model of a disk's unsynced writes. It forwards to the current model.
 //!
 //! The model follows the writes and syncs of one node. A write is *in doubt* until a sync has made it durable. The
 //! *survivors* of a crash are the sectors of such writes that have reached the disk anyway.

@@ -72,7 +72,7 @@ impl<H> State<H> {
         (memory, self.host.as_deref_mut().filter(|_| self.is_in_turn))
     }
 
-    /// Ends the turn from within an import.
+    /// Ends the turn from within an import. `None` means that the import was called outside a turn.
     #[cold]
     #[inline(never)]
     fn end_turn(&mut self, stop: Option<Stop>) -> wasmtime::Error {
@@ -189,9 +189,10 @@ impl<H: Host> Wasmtime<H> {
     /// An engine over compiled modules.
     ///
     /// # Errors
-    /// If a module does not match the boundary. The gate rejects such modules.
+    /// If the imports of a module do not match those of the host. The gate rejects such modules.
     #[inline(never)]
     pub fn new(compiled: &Compiled) -> Result<Self, Abort> {
+        // This engine has no witnesses, no hook and no further imports.
         Self::link(compiled, &[], |_: &mut ImportCaller<'_, H>| (), &|_, _| Ok(()))
     }
 
@@ -223,7 +224,8 @@ impl<H: Host> Wasmtime<H> {
 }
 
 impl Wasmtime<Turn> {
-    /// Does the same as [`Stacks::find`], for guests. Only guests with an unwinder get stacks.
+    /// Repeats a run of guests to record the wanted call stacks, with [`Stacks::find`]. Only guests with an unwinder
+    /// get stacks.
     ///
     /// # Errors
     /// If the engine failed.
@@ -322,7 +324,7 @@ impl<H: Host> Instance<H> {
             globals.push(instance.get_global(&mut store, &global.name).ok_or_else(|| missing(&global.name))?);
         }
 
-        // A Raft in JavaScript is an interpreter with a text, which must be in its memory before it starts.
+        // A guest in JavaScript is an interpreter with a source text. Copy that text into its memory before it starts.
         if let (_, Some(text)) = script::split(&guest.admitted.bytes) {
             let buffer = instance.get_typed_func::<u32, u32>(&mut store, script::BUFFER)?;
             let address = buffer.call(&mut store, text.len().try_into()?)?;

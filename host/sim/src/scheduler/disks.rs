@@ -151,7 +151,8 @@ impl Disks {
             return None;
         }
 
-        // If a stall ends during a pause, its syncs are deferred behind later ones. The world would ignore those.
+        // If a stall ends during a pause, its syncs are deferred behind later ones. The world ignores a sync that
+        // completes out of order, so try the later one again in a microsecond.
         if !self.disks[node].unsynced.awaits(boot, n) && self.follows_running_sync(sync, nodes, timeline) {
             timeline.schedule(timeline.now() + 1, due.item);
             return None;
@@ -200,6 +201,7 @@ impl Disks {
         }
         for call in FileCall::ALL {
             if std::mem::take(&mut self.disks[node].has_failing_call[call as usize]) {
+                // The number 0 cancels the failure.
                 timeline.apply(Operation::FailsCall(call, 0).on(node));
             }
         }

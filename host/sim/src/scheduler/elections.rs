@@ -1,8 +1,9 @@
 //! Performs the two steps that decide an election: one elects a node, and one splits the vote.
 //!
 //! They only use clocks and latencies, so a slow network and bad clocks could cause the same. The clock of a candidate
-//! jumps to its alarm, so the node times out at once. The clocks of the other nodes jump to just before their alarms,
-//! and then almost stop. So these nodes wait, and no longer believe in a leader that is gone (thesis, 9.6).
+//! jumps to its *alarm*, the time of its next timer, so the node times out at once. The clocks of the other nodes jump
+//! to just before their alarms, and then almost stop. So these nodes wait, and no longer believe in a leader that is
+//! gone (thesis, 9.6).
 //!
 //! A leader that is up can still prevent the election with a heartbeat in these few milliseconds. To be sure, a
 //! scenario must crash it, pause it or cut it off first.
@@ -79,6 +80,8 @@ impl Elections {
             return Err(format!("S{winner} would win with {} of {} votes; add a candidate", votes.len(), voters.len()));
         }
 
+        // Each candidate's messages to the other camps take one election longer. These links stay slow for four
+        // elections, and the other nodes' timers wait for six.
         let delay = self.election_time();
         for (candidate, votes) in camps {
             for opponent in (live_voters - votes).iter() {

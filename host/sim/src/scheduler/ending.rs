@@ -1,4 +1,4 @@
-//! Decides when the audit starts, and when a run of Raft guests ends.
+//! Decides when the audit starts, and when a run of *guests*, the Raft nodes written for raftbox, ends.
 //!
 //! After the faults, the cluster is healed and has the time `settle` to recover. Once every client has its replies, a
 //! last client reads every key: that is the *audit*. If a client still waits after half of `settle`, the audit starts
@@ -167,7 +167,7 @@ impl Ending {
             self.deadline = new_deadline;
         }
 
-        // The end of the audit schedules a check of its own. Nothing does so when the nodes settle.
+        // The end of the audit schedules a check of its own. No event does so when the nodes settle, so poll for that.
         Some(if is_audited { (now + SETTLED_CHECK_INTERVAL).min(self.deadline) } else { self.deadline })
     }
 }
@@ -196,6 +196,7 @@ mod tests {
     fn an_intervention_repeats_the_audit() {
         let mut ending = ending();
         ending.start_audit(10 * SECOND, || true);
+        // These are the earliest end, the latest start of the audit, and the deadline.
         assert_eq!(ending.extend(11 * SECOND), [13, 15, 19].map(|seconds| seconds * SECOND));
         assert_eq!(ending.finish_audit(12 * SECOND), None);
         assert!(ending.start_audit(12 * SECOND, || true));

@@ -172,7 +172,7 @@ pub enum Fate {
     Left,
     /// It is down.
     Down,
-    /// It takes no turns.
+    /// It is paused.
     Paused,
     /// It receives no messages from healed nodes.
     Deaf,
@@ -226,6 +226,7 @@ mod tests {
             assert!(damaged.iter().all(|node| !core.contains(node)), "{core:?} {damaged:?}");
             cores.insert(core);
         }
+        // Two of five nodes may be damaged, so the core is the other three. There are 10 such triples.
         assert_eq!(cores.len(), 10, "all triples, and what is not damaged of five is three");
     }
 

@@ -146,7 +146,7 @@ impl LargeSteps {
         &self.raft
     }
 
-    /// Whether a node stays off until a configuration names it.
+    /// Whether a node is a *spare*, which is not among the first voters, and stays off until a configuration names it.
     pub(super) fn is_unstarted_spare(&self, node: NodeId) -> bool {
         self.raft.unstarted_spares().has(node)
     }
@@ -346,7 +346,7 @@ impl LargeSteps {
         Directive::Perform(next_step)
     }
 
-    /// Returns the index of the chain's current step among those of its author.
+    /// Returns the index of the chain's current step among the steps of the same origin, such as the scenario.
     pub(crate) fn step_in_chain(&self, step_list: &StepList) -> Option<usize> {
         match self.chain? {
             Position::Start => Some(0),

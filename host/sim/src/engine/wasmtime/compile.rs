@@ -97,7 +97,8 @@ impl Compiled {
 
         let mut compiled = Vec::new();
         for guest in guests {
-            // All Rafts in JavaScript share the machine code of their interpreter.
+            // A guest in JavaScript is an interpreter with a source text. Only the interpreter is compiled, so all such
+            // guests share its machine code.
             let (code, _) = script::split(&guest.bytes);
             compiled.push((module(&engine, code, options.cache.as_deref()).map_err(abort)?, guest));
         }

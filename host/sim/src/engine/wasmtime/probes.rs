@@ -22,7 +22,7 @@ pub struct GuestProbe<'a> {
     pub number: u32,
     /// The values that it passes.
     pub operands: [u64; 3],
-    /// The number of events that the turn has had so far, with its cause.
+    /// The number of events that the turn has had so far, including the input that began it.
     pub event_count: usize,
     /// The memory of the node.
     pub memory: &'a [u8],
@@ -35,7 +35,7 @@ impl Wasmtime<Turn> {
     /// Creates an engine for guests with probes.
     ///
     /// # Errors
-    /// If a module does not match the boundary.
+    /// If the imports of a module do not match those of the host.
     #[doc(hidden)]
     pub fn with_probes(compiled: &Compiled, take_probe: &TakeProbe) -> Result<Self, Abort> {
         let no_hook = |_: &mut ImportCaller<'_, Turn>| ();

@@ -16,7 +16,8 @@ pub const GO_REGISTERS: [(&str, u32); 2] = [("raftbox global 0", 0), ("raftbox g
 
 /// An instance during a call of the host.
 pub struct Paused<'a> {
-    /// Captures its native stack. That is slow, and Go's stacks are in its memory.
+    /// Captures its native stack. It is a closure because that is slow, and unnecessary for Go, whose stacks are in
+    /// `memory`.
     pub stack: &'a dyn Fn() -> WasmBacktrace,
     /// Its memory.
     pub memory: &'a [u8],
@@ -37,8 +38,8 @@ pub struct Witness {
 }
 
 impl Witness {
-    /// Records the stack of the current call. `events_before` counts the events since the node got its input, with that
-    /// input.
+    /// Records the stack of the current call. `events_before` counts the events since the node got its input, including
+    /// that input.
     pub fn record<T>(&self, caller: &mut Caller<'_, T>, events_before: usize, kind: CallKind) {
         let (frames, goroutine) = current_frames(caller, &self.unwinder);
         self.stacks.add(events_before, kind, goroutine, frames);

@@ -97,6 +97,7 @@ impl Disks {
 
     /// Returns the random numbers for damage to a disk at this time. Other steps do not change them.
     fn damage_draw(&self, node: NodeId, now: Micros) -> Draw {
+        // Random faults have their kind in the first part of the key. `u64::MAX` is no kind.
         Draw::new(self.seed, Concern::Fault, [u64::MAX, now, u64::from(node)])
     }
 

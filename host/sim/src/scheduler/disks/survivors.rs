@@ -2,7 +2,7 @@
 //!
 //! The *operations* of a disk are its writes and truncations that no sync has made durable, numbered from 0. Each
 //! covers some sectors, and a sector survives whole or not at all. A [`Survivor`] is a run of surviving sectors in one
-//! operation. The survivors are part of the cause that boots the node again, so a replay draws nothing.
+//! operation. The survivors are part of the recorded event that boots the node again, so a replay draws nothing.
 
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::units::Ratio;
@@ -93,6 +93,7 @@ mod tests {
 
     #[test]
     fn bytes_are_provable_if_durable_before_a_later_durable_write() {
+        // `provable` returns each file with the number of its first bytes whose loss the node can detect.
         let at = |offset, len| Effect::Write { node: 1, file: 3, offset, len, hash: 0 };
         let mut disk = Unsynced::default();
         let sync = Effect::Sync { node: 1, sync: 0, ticket: 0 };

@@ -90,7 +90,8 @@ impl Schedule<'_> {
         }
     }
 
-    /// The leader is not known before the run. So any server must be allowed this fault, and it ends for all of them.
+    /// Crashes, pauses or isolates the leader. The leader is not known before the run. So each server must allow the
+    /// fault, and the closing steps go to all of them.
     fn add_leader_fault(&mut self, at: Micros, duration: Micros, draw: &mut Draw) {
         let is_allowed = |kind| self.exposed_servers([FaultKind::Leader, kind]).len() == self.scenario.nodes as usize;
         let servers = (1..=self.scenario.nodes).map(Target::Node);

@@ -70,7 +70,8 @@ impl Schedule<'_> {
         tasks
     }
 
-    /// With the fault `leader`, cuts the leader off when some changes start. It gets the request, and cannot commit it.
+    /// If the scenario has the fault `leader`, sometimes cuts the leader off when a change starts. The leader then gets
+    /// the request, but cannot commit it.
     fn maybe_isolate_leader(&mut self, task: &Act, draw: &mut Draw) {
         let Some(spec) = &self.scenario.faults.leader else { return };
         let Some(&node) = task.operated().first() else { return };
@@ -82,6 +83,7 @@ impl Schedule<'_> {
 
         // In half of the cuts, one follower stays on the leader's side.
         let companions = draw.below(2).try_into().expect("it is small");
+        // The membership of a server is "unknown" while the outcome of its change is open.
         let once_change_starts = When::Once(Fact::of_membership(node, "unknown"));
         self.add_step(once_change_starts, Act::Isolate(Target::Leader, companions));
         self.add_step(When::Then(Span(draw.within(spec.lasts.range()))), heal_all_links());

@@ -66,6 +66,8 @@ impl Schedule<'_> {
                     schedule.act_at(at + 1, Act::Kill(node));
                     schedule.end_at(at + 2, Act::Restart(node, None));
                 }
+                // The server may stop at the error, so it gets a restart. The microsecond offsets keep the steps in
+                // order.
                 schedule.end_at(at + 3 + draw.within(spec.lasts.range()), Act::Restart(node, None));
             });
         }

@@ -21,12 +21,14 @@ const TRIMS: Ratio = Ratio { times: 3, of: 4 };
 
 const NO_VARIATION: Variation = Variation { request: None, second_fault: None };
 
-/// The requests that a move draws from. Only the answer to a compare-and-set depends on the server's data.
+/// The requests that a move draws from. A compare-and-set is listed twice, because only its answer depends on the
+/// server's data.
 const REQUESTS: [TestRequest; 4] =
     [TestRequest::Put, TestRequest::Delete, TestRequest::CompareAndSet, TestRequest::CompareAndSet];
 
-/// The shares of moves that get their second fault.
+/// The share of moves that get their second fault, if that is a jump of the clock.
 const HAS_CLOCK_FAULT: Ratio = Ratio { times: 2, of: 3 };
+/// The same share, if it is a fault of the disk.
 const HAS_DISK_FAULT: Ratio = Ratio { times: 1, of: 4 };
 /// The share of those clocks that jump back, which prolongs a lease.
 const JUMPS_BACK: Ratio = Ratio { times: 3, of: 4 };
@@ -110,7 +112,8 @@ impl Schedule<'_> {
         let drawn_request = REQUESTS[random_index(draw, REQUESTS.len())];
         let request = if what.has_test() { Some(drawn_request) } else { None };
 
-        // A move lasts about as long as its patience, so a lease that trusts the clock outlives the move.
+        // Jump by 0.5 to 2.5 times the patience, which is about the length of a move. After such a jump back, a lease
+        // that trusts the clock outlives the move.
         let distance = (patience.0 / 2 + draw.below(patience.0 * 2)).min(Span::MAX.0).cast_signed();
         let jump = Jump(if draw.happens(JUMPS_BACK) { -distance } else { distance });
 

@@ -1,5 +1,5 @@
-//! Draws the administrative requests that clients send to Raft guests: leadership transfers, membership changes,
-//! snapshots, and the replacement of a member.
+//! Draws the administrative requests that clients send to *guests*, the Raft nodes written for raftbox: leadership
+//! transfers, membership changes, snapshots, and the replacement of a member.
 //!
 //! Each method reads the settings of its kind from the scenario, and adds the steps of each occurrence to the schedule.
 

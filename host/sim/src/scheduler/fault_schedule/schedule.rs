@@ -14,7 +14,8 @@ use std::ops::Range;
 
 pub(super) const HALF: Ratio = Ratio { times: 1, of: 2 };
 
-/// A random crash within a turn follows an effect whose number is below this limit. Most turns have few effects.
+/// A *turn* is one call into a node, and its *effects* are actions such as a send or a write. A random crash within a
+/// turn follows one of this many first effects. Most turns have few.
 const EFFECTS_MAX: u64 = 4;
 
 /// A *dense* seed has several times the usual faults, and so it gets two *lulls* in which none begins. These are their
@@ -88,7 +89,8 @@ impl<'a> Schedule<'a> {
         occurrences
     }
 
-    /// Whether no fault of a dense seed begins at a time. Without lulls, its cluster might never commit anything.
+    /// Whether this seed is dense, and `at` is in one of its lulls. Without lulls, its cluster might never commit
+    /// anything.
     fn is_in_lull(&self, at: Micros) -> bool {
         let faults = &self.scenario.faults;
         let length = self.window_end().saturating_sub(faults.from.0).max(1);

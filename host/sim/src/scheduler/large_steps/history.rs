@@ -30,7 +30,8 @@ pub(super) struct KeptMessage {
 }
 
 impl KeptMessage {
-    /// Whether it may still arrive. Not if the receiver's disk was wiped: that node could take old votes for its own.
+    /// Whether it may still arrive. It must not if the receiver's disk was wiped since, because that node could count
+    /// the votes for its earlier self.
     pub(super) fn may_arrive(&self) -> bool {
         !self.wiped_since.has(self.id.to)
     }
@@ -106,7 +107,7 @@ impl History {
         }
     }
 
-    /// Returns the cause that delivers an old message, whatever links are cut now.
+    /// Returns the input for the world that delivers an old message, whatever links are cut now.
     pub(super) fn redeliver(&mut self, id: OldMessage) -> Result<Cause, String> {
         let OldMessage { from, to, step, nth } = id;
         let Some(message) = self.kept.iter_mut().rfind(|message| message.id == id) else {

@@ -61,7 +61,7 @@ impl RaftView {
         self.scripts.has(node)
     }
 
-    /// Whether the cluster has scripts, and steps let their timers run.
+    /// Whether a script has reported that it may defer work to a timer. Large steps then let its timers run.
     pub(super) fn waits_for_scripts(&self) -> bool {
         self.waits_for_scripts
     }

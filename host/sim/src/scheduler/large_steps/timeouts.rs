@@ -150,6 +150,7 @@ impl Timeouts {
         let actor = conversation.actor;
         context.nodes.require_alarm(actor)?;
 
+        // `reason` ends the error message. *Notes* are the events in which a node reports its role.
         let (attempts_max, reason) = match raft.election_obstacle(actor, conversation.participants, context.disks) {
             _ if raft.node(actor).role.is_none() => (1, ", as far as its notes show"),
             Some(Obstacle::NoVoter) => (1, ", because it is no voter"),
