@@ -31,6 +31,7 @@ pub(super) struct Messages {
 
 impl Messages {
     pub(super) fn new(scenario: &Scenario, seed: u64) -> Self {
+        // The auditor is one more client, which reads every key at the end of the run.
         let clients_with_auditor = scenario.client_count() + 1;
         let network = Network::new(seed, &scenario.network, scenario.nodes, clients_with_auditor);
         Self { network, overrides: Overrides::default() }
@@ -44,7 +45,7 @@ impl Messages {
         &mut self.network
     }
 
-    // The way of each message.
+    // Sending, delivering and losing messages.
 
     /// Gives a message to the network, which schedules its delivery or its loss.
     #[inline]
@@ -75,7 +76,8 @@ impl Messages {
         }
     }
 
-    /// Returns the cause of a delivery that is due, or `None` if it is cancelled or must wait.
+    /// Turns a due delivery into a *cause*, the input that the simulated world applies. Returns `None` if the delivery
+    /// is cancelled or must wait.
     ///
     /// `copy` counts the earlier deliveries of the message. `keep` says that the world must keep it for a later one.
     #[cfg_attr(not(target_family = "wasm"), inline(always))]
@@ -133,7 +135,7 @@ impl Messages {
         Some(Cause::Lose { message, keep })
     }
 
-    // Steps. Those about a single message require that it was sent.
+    // The steps. A step about a single message requires that the message was sent.
 
     /// Postpones a step if its message is not sent yet, and returns whether it has done so.
     pub(super) fn postpone_if_unsent(&mut self, name: MessageName, step: StepId) -> bool {

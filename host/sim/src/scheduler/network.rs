@@ -73,6 +73,7 @@ pub struct Network {
     client_count: u32,
     /// A square matrix, with a row for each sender and a column for each receiver. Nodes come before clients.
     links: Vec<LinkState>,
+    /// The number of messages that each of the `RATES` has hit.
     hit_counts: [u64; RATES.len()],
 }
 
@@ -110,7 +111,8 @@ impl Network {
         self.seed = seed;
     }
 
-    /// Decides the fate of a message that is sent now, and returns the byte that the network changes.
+    /// Decides the fate of a message that is sent now, and returns the byte that the network corrupts, if any. `bytes`
+    /// is the size of the message.
     #[inline]
     pub fn send(&mut self, at: Micros, message: MessageName, bytes: u32, queue: &mut Queue) -> Option<Alteration> {
         let policy = &self.policy;
@@ -120,7 +122,7 @@ impl Network {
         // Spikes and corruption have their own generator, so that they do not shift the other draws of a seed.
         let mut extra_draw = Draw::new(self.seed, Concern::Message, [sender, receiver, !message.n]);
 
-        // A guest can send to a node that does not exist.
+        // A node can send to a node that does not exist. Such a message is lost.
         let Some(index) = self.link_index(message.from, message.to) else {
             queue.push(at + draw.within(policy.latency.range()), Item::Lose(message, false));
             return None;
@@ -155,7 +157,8 @@ impl Network {
             link.last_arrival = arrives_at;
         }
 
-        // A late message seems lost, and turns up after all. The flag of an item says that another one follows.
+        // A late message seems lost, and turns up after all. In these items, the `bool` says that another copy follows,
+        // and the number counts the earlier deliveries.
         let is_late = is_lost && draw.happens(policy.late);
         if is_lost {
             queue.push(arrives_at, Item::Lose(message, is_late));
@@ -176,7 +179,7 @@ impl Network {
     /// Counts the faults of one message, in the order of [`RATES`].
     #[inline]
     fn count_hits(&mut self, hits: [bool; RATES.len()]) {
-        // Only the command reports these counts.
+        // Only the command line tool reports these counts, so the build for browsers skips them.
         if !cfg!(target_family = "wasm") {
             for (count, is_hit) in self.hit_counts.iter_mut().zip(hits) {
                 *count += u64::from(is_hit);
@@ -232,7 +235,7 @@ impl Network {
         cuts
     }
 
-    /// Ends random message faults on the links for which `calm` returns `true`.
+    /// Switches random message faults off on the links for which `calm` returns `true`, and on for all others.
     pub fn calm(&mut self, calm: impl Fn(Endpoint, Endpoint) -> bool) {
         for from in self.endpoints() {
             for to in self.endpoints() {

@@ -10,6 +10,8 @@
 //! |---|---|
 //! | `alarms` | finds the alarm that rings first |
 //! | `steps` | crashes, pauses, signals and changes of clocks |
+//!
+//! A *program* is an ordinary server or client. A *step* is one instruction of a scenario or of a random fault.
 
 mod alarms;
 mod steps;
@@ -62,7 +64,7 @@ pub(super) struct Node {
     clock: Clock,
     /// How much too fast the clock runs, in parts per million.
     drift_ppm: i32,
-    /// The original drift, while the clock is slowed for another node's election.
+    /// The original drift, while a step slows this clock so that another node times out first and wins an election.
     drift_to_restore: Option<i32>,
     /// The items that became due while the node was paused, in order.
     deferred: Vec<Due>,

@@ -1,7 +1,8 @@
 //! A table with one value for each node.
 //!
-//! In a cluster of programs, the clients are nodes too. Their numbers begin after `SERVERS_MAX`, however few servers
-//! there are. The table closes that gap: with three servers, the first client has index 3.
+//! In a cluster of ordinary servers and clients (*programs*), the clients are nodes too. Their numbers begin after
+//! `SERVERS_MAX`, however few servers there are. The table closes that gap: with three servers, the first client has
+//! index 3.
 
 use raftbox_event::{NodeId, SERVERS_MAX, is_client, node_index};
 use raftbox_scenario::Scenario;

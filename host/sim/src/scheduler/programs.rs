@@ -1,7 +1,9 @@
-//! The parts for a cluster of programs. A *program* is an ordinary server or client on a simulated machine.
+//! The scheduler's parts for a cluster of programs. A *program* is an ordinary server or client on a simulated machine.
 //!
-//! Unlike a Raft guest, a program can start late, exit by itself, and be removed or shut down by an administrator. So
-//! this part tells the scheduler which machines may boot, and when the run is over. In a run of guests it is empty.
+//! Unlike a *guest*, a Raft node written for raftbox, a program can start late, exit by itself, and be removed or shut
+//! down by an administrator. So this part tells the scheduler which machines may boot, and when the run is over. In a
+//! run of guests it is empty. Faults happen in the *fault window*, the first part of a run. Then *healing* repairs
+//! them.
 //!
 //! | file | content |
 //! |---|---|
@@ -39,7 +41,8 @@ use replicas::Replicas;
 pub(super) use server_control::ServerControl;
 use starts::Starts;
 
-/// The page only opens recorded runs of programs, and never runs them. Checks of this let its build leave the code out.
+/// False in the build for browsers, which only opens recorded runs of programs. The checks of this constant let the
+/// compiler leave the code for programs out of that build.
 const CAN_RUN: bool = !cfg!(target_family = "wasm");
 
 /// The time between two checks whether lagging replicas have caught up, and the operator has finished.
@@ -59,7 +62,7 @@ pub(super) struct Programs {
     rot_files: Option<Box<RotFiles>>,
     operator: Option<Box<Operator>>,
     server_control: Option<Box<ServerControl>>,
-    /// Whether the run ends with a census of its servers.
+    /// Whether the run ends with a *census*: each server reports the resources that it uses.
     has_census: bool,
     /// Whether the fault window has ended.
     is_healed: bool,
@@ -132,8 +135,8 @@ impl Programs {
             self.starts.observe_exit(at, node, code, nodes, timeline);
         }
 
-        // Healing restarts the servers that have given up after a disk error. One that got its error just before that
-        // can still be on its way out. Without a restart, the fault would outlive its window.
+        // Healing restarts the servers that have given up after a disk error. A server that got its error just before
+        // healing can exit only after it. Without a restart, the fault would outlive its window.
         let has_given_up = nodes[node].had_fault && !nodes[node].was_signalled;
         if CAN_RUN && self.is_healed && has_given_up && is_server(node) && !self.starts.restarts_by_itself(node) {
             timeline.schedule(at, Item::Boot(node));
@@ -236,7 +239,7 @@ impl Programs {
         }
     }
 
-    // Levers, orders and moves.
+    // Levers (actions of a server's Raft library), orders (requests at chosen servers) and moves (sequences of faults).
 
     #[inline]
     pub(super) fn has_server_control(&self) -> bool {

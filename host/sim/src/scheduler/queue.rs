@@ -5,8 +5,8 @@
 //!
 //! The queue removes items only at its front. The scheduler then checks whether the item still applies.
 //!
-//! Most items are due soon after they are pushed. They pass only a short sorted list, and never the heap, which has the
-//! faults and timeouts of the whole run. With only the times of the items:
+//! Most items are due soon after they are pushed. They go into a short sorted list, the *front*. They never enter the
+//! heap, which has the faults and timeouts of the whole run. This example shows only the times of the items:
 //!
 //! ```text
 //!            heap         front
@@ -47,7 +47,8 @@ pub enum Item {
     Heal,
     /// The scheduler checks whether the run is over.
     End,
-    /// A copy of a message arrives because of a step. The number counts the releases of this message.
+    /// A copy of a message arrives because of a step. The number counts the earlier deliveries that steps have added
+    /// for this message.
     Release(MessageName, u32),
 }
 
@@ -71,7 +72,7 @@ impl Item {
 
     /// Returns the input of the hash that orders ties. The lowest byte of the first number is a tag for the variant.
     ///
-    /// Every digest depends on these numbers.
+    /// Changing these numbers changes the order of events, and so the digest (the hash of all events) of saved runs.
     fn tie_key(&self) -> [u64; 3] {
         let message =
             |tag: u64, MessageName { from, to, n }: MessageName| [tag, (endpoint_key(from) << 8) ^ endpoint_key(to), n];
@@ -233,6 +234,7 @@ mod tests {
         let mut heap = BinaryHeap::new();
         let mut draw = draw::Draw::new(0, Concern::Tie, [0; 3]);
         for n in 0..20_000 {
+            // The queue tends to grow for 500 rounds, and then to shrink for 500.
             let grows = n / 500 % 2 == 0;
             if draw.below(4) < if grows { 3 } else { 1 } {
                 let at = draw.below(100);

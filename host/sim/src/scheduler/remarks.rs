@@ -1,7 +1,8 @@
 //! The reports about steps that a run gives to their authors: which steps did nothing, and why.
 //!
-//! A step names nodes, messages and syncs. An earlier step or another guest can change the run, so that it lacks them.
-//! Then the step does nothing. A [`Remark`] says that to a person, and a [`Miss`] to the tools that count faults.
+//! A *step* is one instruction, such as "drop this message". It names nodes, messages or syncs. An earlier step, or
+//! other code in the nodes, can change the run so that these do not exist. Then the step does nothing. A [`Remark`]
+//! says that to a person, and a [`Miss`] to the tools that count faults.
 
 use raftbox_scenario::compat::stored;
 use serde::{Deserialize, Serialize};

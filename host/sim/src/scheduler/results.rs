@@ -7,7 +7,8 @@
 //! a *fact* about the cluster, such as "S1 leads". A *large step* takes several rounds of messages. The *audit* is the
 //! last phase of a run, in which a client reads every key.
 //!
-//! This code runs for every event. So the most frequent ones take a short path: messages, alarms and notes.
+//! This code runs for every event. So the most frequent ones take a short path: messages, alarms, and *notes*, which
+//! are a node's reports of its own state.
 
 use super::Scheduler;
 use raftbox_event::{Cause, Decision, DiskEncounter, Effect, Event, Input, MessageName, Micros, NodeId, SyncedBytes};
@@ -87,7 +88,8 @@ impl Scheduler {
             Input::Pause { node } => self.nodes.observe_pause(node),
             Input::Resume { node } => self.nodes.observe_resume(at, node, self.messages.network_mut(), queue),
             Input::Clock { node, jump, ppm } => self.nodes.observe_clock(at, node, jump, ppm),
-            // The operator kills its own program when a request times out. That is no fault.
+            // The operator, a simulated administrator, kills its own program when a request times out. That is no
+            // fault.
             Input::Signal { node, .. } if !self.programs.is_operator(node) => self.nodes.observe_signal(node),
 
             Input::Decide { node, decision: Decision::Failed { .. }, .. } => self.nodes.observe_disk_error(node),

@@ -5,7 +5,8 @@
 //! role. [`StepList`] only decides when a step is due. The scheduler performs it, and reports here if it did nothing.
 //!
 //! All steps are in one list, and a step's id is its index there. People see a *number*, which counts the steps of one
-//! author. A *walk* draws random steps while the run goes on, and continues the numbers of the scenario:
+//! author. *Interventions* are the steps that a person adds. A *walk* draws random steps while the run goes on, and
+//! continues the numbers of the scenario:
 //!
 //! ```text
 //!          scenario   random faults   interventions   walk
@@ -141,6 +142,7 @@ pub(crate) struct StepList {
 
 impl StepList {
     /// Collects the steps of a plan and its random faults. `mixed` is its scenario with this seed's mix of faults.
+    /// `quirks` selects the behaviour of an earlier release, for a saved run.
     pub(super) fn new(plan: &Plan, mixed: &Scenario, faults: Vec<Step>, quirks: Quirks) -> Self {
         let mut list = Self { steps: plan.scenario.step.clone(), ..Self::default() };
         list.first_fault = list.next_id();
@@ -334,6 +336,7 @@ impl StepList {
             When::Once(_) => {
                 self.awaiting_fact.push(next);
                 if let Some(facts) = &mut self.facts {
+                    // A fact about the last turn of a node must not be met by an event from before this wait.
                     facts.end_turn();
                 }
             }
@@ -517,7 +520,7 @@ impl StepList {
     }
 
     fn record_miss(&mut self, step: StepId, miss: Miss) {
-        // A walk counts the steps that had an effect instead.
+        // The steps of a walk get no report. The walk instead counts those that had an effect.
         if !self.is_walked(step) {
             self.remark(step, format!("{IGNORED}{}", miss.why));
             self.misses.push(miss);

@@ -54,7 +54,8 @@ impl Scheduler {
         self.start_audit_if_ready();
     }
 
-    /// Performs a step so that its actions overtake the ready ones. The next waiting step then sees their results.
+    /// Performs a step so that its actions run before those that are already on the timeline. The next waiting step
+    /// then sees their results.
     pub(super) fn perform_urgently(&mut self, step: StepId) {
         let earlier_actions = self.timeline.replace_ready(VecDeque::new());
         self.perform(step);
@@ -134,7 +135,8 @@ impl Scheduler {
             Act::Fail(syncs) => disks.fail(*syncs, step, targets, nodes, timeline)?,
             Act::FailCall(target, call, nth) => disks.fail_call(node(target), *call, *nth, timeline),
 
-            // Requests. In a cluster of programs, they go to the operator, to a lever or to the built-in client.
+            // Requests. In a cluster of programs, they go to the simulated administrator (the operator), to a server's
+            // Raft library (a lever), or to the built-in client.
             _ if let Some(control) = programs.server_control_mut().filter(|_| ServerControl::performs(act)) => {
                 control.perform(step, act, targets, nodes, timeline)?;
             }
@@ -168,8 +170,8 @@ impl Scheduler {
         self.step_list.facts().map_or(1, Facts::follower)
     }
 
-    /// Returns an act with servers in place of the roles in its lists. It is rejected as long as the logs of programs
-    /// have named no leader.
+    /// Replaces the roles in an act's lists, such as `leader`, by the servers that have them now. In a cluster of
+    /// programs, an act with a role is rejected until a server has logged that it leads.
     fn resolve_roles<'a>(&self, act: &'a Act) -> Result<Cow<'a, Act>, String> {
         let target = if let Act::Operate(task) = act { task.target() } else { act.target() };
         if !self.nodes.are_programs() || (target != Some(Target::Leader) && !act.has_role()) {
@@ -182,7 +184,8 @@ impl Scheduler {
         }
     }
 
-    /// Lets the moves of programs go on. Returns whether they have made any work ready.
+    /// Advances the *moves* of programs: sequences of faults that wait for states of the cluster. Returns whether they
+    /// have made any work ready.
     #[inline(never)]
     pub(super) fn advance_moves(&mut self) -> bool {
         let Self { timeline, step_list, nodes, messages, programs, .. } = self;

@@ -15,7 +15,7 @@ use std::collections::VecDeque;
 /// The next thing that the world must do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Apply this cause.
+    /// Apply this *cause*: an input of the simulated world, such as a crash or the arrival of a message.
     Apply(Cause),
     /// Give this fault to the injector.
     Order(Injection),
@@ -51,7 +51,7 @@ impl Timeline {
         self.ready.push_back(Action::Apply(cause));
     }
 
-    /// Makes a fault ready for the world's injector, which causes the faults within a turn.
+    /// Makes a fault ready for the world's injector, which causes the faults within a call into a node.
     pub(super) fn inject(&mut self, injection: Injection) {
         self.ready.push_back(Action::Order(injection));
     }

@@ -1,12 +1,13 @@
-//! The clients of Raft guests: when they send requests, which nodes they ask, and how they handle replies.
+//! The simulated clients of Raft nodes: when they send requests, which nodes they ask, and how they handle replies.
 //!
-//! A client is one process with one session and at most one outstanding *operation* (thesis, 6.3). Each time that it
-//! sends the operation is an *attempt*. If no reply comes in time, it retries at another node. The operation returns at
-//! the first success of any attempt. It has *failed* only if every attempt was definitely refused. If the client gives
-//! up otherwise, or its session expires, the outcome is *unknown*. It then continues as a new process with a new
-//! session.
+//! A client is one process with one session and at most one outstanding *operation* (Ongaro's thesis, 6.3). Each time
+//! that it sends the operation is an *attempt*. If no reply comes in time, it retries at another node. The operation
+//! returns at the first success of any attempt. It has *failed* only if every attempt was definitely refused. If the
+//! client gives up otherwise, or its session expires, the outcome is *unknown*. It then continues as a new process with
+//! a new session.
 //!
-//! The scheduler drives a client with items of the queue, and shows it the events that follow:
+//! The scheduler drives a client with items of the queue, and shows it the events that follow. Each method returns a
+//! *cause*, an input for the simulated world:
 //!
 //! ```text
 //! item      method    cause            then
@@ -21,9 +22,10 @@
 //!
 //! Keys come in families, so that the final values show which operations took effect. `a…` keys are only appended to,
 //! `c…` keys are only incremented, and `r…` keys (*registers*) get all other operations. The last client is the
-//! *auditor*: after healing, it reads every key through the log.
+//! *auditor*: after the faults have ended, it reads every key through the log.
 //!
-//! This module speaks the client protocol of the boundary, as any client would; it knows nothing of Raft.
+//! This module speaks the client protocol of `raftbox_abi`, as any client would; it knows nothing of Raft. A *step* is
+//! an instruction of the scenario, which can make a client send a certain request.
 //!
 //! | file | content |
 //! |---|---|
@@ -114,7 +116,7 @@ impl Workload {
     /// Schedules the first operation of each client except the auditor.
     pub fn start(&self, queue: &mut Queue) {
         for client in self.ordinary_clients() {
-            // This choice belongs to no operation.
+            // This choice belongs to no operation, so it uses a number that no operation has.
             let at = self.draw(client.id, u64::MAX, 0).within(self.spec.think.range());
             queue.push(at, Item::Ask(client.id, 0));
         }

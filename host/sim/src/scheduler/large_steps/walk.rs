@@ -1,10 +1,10 @@
-//! Draws a *walk*: random large steps, such as elections, writes and reboots, until the fault window ends.
+//! Draws a *walk*: random large steps, such as elections, writes and reboots, until the time for faults ends.
 //!
 //! A *large step* lets one node act, and then chosen nodes exchange messages (*talk*) until they are quiet. Each step
 //! is drawn when the previous one has ended, so it fits the state of the cluster. A walk is a sequence of short
-//! *episodes*. Each uses only a few kinds of steps, because a bug that needs five steps of two kinds is rare among all
-//! kinds (swarm testing). Half of them have a *victim*: a node that is left out, restarted, removed, and sent old
-//! messages.
+//! *episodes*. Each uses only a few kinds of steps (swarm testing). A draw from all kinds would rarely hit a bug that
+//! needs five steps of the same two kinds. Half of the episodes have a *victim*: a node that is left out, restarted,
+//! removed, and sent old messages.
 //!
 //! No step breaks an assumption of Raft. At most one disk is corrupted (*rots*), and only in a seed whose members never
 //! change.
@@ -69,7 +69,8 @@ enum Kind {
     InterruptRequest,
 }
 
-/// The kinds beside elections and writes: each with the random fault that switches it off, and its weight.
+/// The kinds other than elections and writes, as (kind, fault, weight). A scenario that switches the fault off also
+/// switches the kind off.
 const KINDS: [(Kind, Option<FaultKind>, usize); 14] = [
     (Kind::Timer, None, 6),
     (Kind::Read, None, 5),
@@ -93,9 +94,11 @@ pub(super) struct Walk {
     seed: u64,
     /// The kinds of this seed, each as often as its weight.
     kinds: Vec<Kind>,
+    /// Whether the nodes can serve reads from a leader's lease.
     has_leases: bool,
-    /// Whether the messages of all episodes are kept for redelivery, also of those that redeliver none.
+    /// Whether every episode keeps its messages for redelivery, even an episode that redelivers none itself.
     keeps_all_messages: bool,
+    /// Whether a removed node may get an empty disk.
     may_replace: bool,
     may_crash: bool,
     /// Whether a comeback may still begin. A walk has at most one.
@@ -113,7 +116,7 @@ pub(super) struct Walk {
     /// The node that the last step has elected, asked or restarted.
     last_actor: NodeSet,
 
-    /// The steps that are drawn in advance, the next one last.
+    /// The steps that are drawn in advance, as a stack: the last one runs next.
     planned: Vec<Large>,
     /// The node that gets many old messages after the planned steps.
     node_to_flood: Option<NodeId>,
@@ -138,7 +141,8 @@ struct Episode {
     /// Whether messages can stay in flight after a step with limited rounds.
     may_keep_leftovers: bool,
     victim: NodeSet,
-    /// Whether most majorities include the victim. Two may then share only this node, so safety depends on its memory.
+    /// Whether most majorities include the victim. Two majorities may then share only this node, so safety depends on
+    /// what it remembers.
     is_victim_pivot: bool,
     /// The index of its first message among those that are kept for redelivery.
     first_message: usize,
@@ -241,6 +245,7 @@ impl Walk {
     }
 
     fn draw_episode(&self, dice: &mut Dice, started_nodes: NodeSet, first_message: usize) -> Episode {
+        // `pick` draws uniformly, so a value that is listed twice is twice as likely.
         let kind_count = dice.pick(&[0, 1, 1, 2, 2, 3, 3, 5]);
         let mut kinds = Vec::from_iter((0..kind_count).map(|_| dice.pick(&self.kinds)));
         // An episode without elections keeps its leader.

@@ -12,6 +12,10 @@
 //! 15     the stale item is discarded    Release at 35                 1         release 0
 //! 35     the message arrives                                          (the override is removed)
 //! ```
+//!
+//! In the table, "pending" counts the message's items in the queue, and "valid" names the item that is not stale. A
+//! *step* is one instruction of a scenario or of a random fault. A *link* is one direction between two nodes or
+//! clients.
 
 use crate::scheduler::links::Link;
 use crate::scheduler::queue::{Due, Item};

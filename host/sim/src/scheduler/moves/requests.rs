@@ -14,8 +14,9 @@
 use raftbox_event::{Access, LARGE_VALUES, NodeId, Order};
 use raftbox_scenario::moves::Request;
 
-/// The first value that a move writes, and the first id of its orders. The client's own values begin at 1, and those of
-/// the next client at 1,000,000. The order of a step has the step's number.
+/// The start of the values that moves write, and of the ids of their orders. It avoids the numbers of others. The
+/// client's own values begin at 1, and the next client's at 1,000,000. An order from a scenario's step has the small id
+/// of that step.
 const FIRST_NUMBER: u32 = 900_000;
 
 /// The last two values that were written to a key.
@@ -37,8 +38,9 @@ pub struct Requests {
     written_values: Vec<Written>,
     /// The value that the next `Swap` will write.
     swap_value: u64,
-    /// The highest values that were handed out. The client pads one from `LARGE_VALUES` to its greatest length.
+    /// The highest ordinary value that was handed out.
     last_value: u64,
+    /// The highest value that was handed out from `LARGE_VALUES`. The client pads such a value to its maximum length.
     last_large_value: u64,
     next_id: u32,
 }
@@ -88,6 +90,8 @@ impl Requests {
                 self.write(self.current_key)
             }
             Request::Delete => Access::Delete,
+            // It expects the value that the next `Swap` will write. So it fails now, but succeeds if a server applies
+            // it again after that `Swap`.
             Request::EarlySwap => Access::Cas(self.swap_value, self.new_value()),
             Request::Swap => {
                 let access = Access::Cas(self.current_value, self.swap_value);
@@ -148,6 +152,7 @@ mod tests {
 
         let once = [first, early, swap].iter().fold(0, apply);
         let twice = [early, swap].iter().fold(once, apply);
+        // `early` leads from `once` to `twice`, and `swap` from the first written value to `once`.
         assert_eq!((Access::Cas(once, twice), Access::Cas(apply(0, &first), once)), (early, swap));
     }
 

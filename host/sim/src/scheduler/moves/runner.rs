@@ -191,7 +191,7 @@ impl Runner {
             Action::CompleteSyncs(who) => self.act_on_each(who, &|node| Act::Complete(Syncs::Of(node))),
             Action::FillDisk(who) => {
                 for node in targets(who) {
-                    // The latest repair comes first, so the disk has room before the restart.
+                    // Repairs run in reverse order, so the disk is freed before the restart.
                     self.repairs.push(Command::Act(Act::Restart(node, None)));
                     self.fault(fill_disk(node), free_disk(node));
                 }
@@ -209,8 +209,8 @@ impl Runner {
                 }
             }
             Action::Resume(who) => self.act_on_each(who, &Act::Resume),
-            // A crash needs no repair: a move can miss only while it waits, and none of `chaos` waits before the
-            // restart.
+            // A crash needs no repair. A move can end early only while it waits, and no move of the scenario `chaos`
+            // waits between a crash and its restart.
             Action::Crash(who) => self.act_on_each(who, &|node| Act::Crash(node, None)),
             Action::Restart(who, survive) => self.act_on_each(who, &|node| Act::Restart(node, survive)),
             Action::LoseUnsynced(who) => {

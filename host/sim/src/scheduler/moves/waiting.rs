@@ -24,9 +24,10 @@ use raftbox_observe::facts;
 use raftbox_observe::members::NodeSet;
 use raftbox_scenario::moves::{State, Who};
 
-/// `OldEntriesCommitted` waits for this many entries, and for those that it asks for in addition.
+/// `OldEntriesCommitted(more)` waits until this many entries, plus `more`, are committed.
 const OLD_ENTRIES_MIN: u64 = 3;
-/// It leaves this many entries at the end of the first leader's log, if it can.
+/// `OldEntriesCommitted` does not wait for this many entries at the end of the first leader's log, if it can avoid
+/// that.
 const OLD_ENTRIES_LEFT: u64 = 2;
 /// `Overtaken` waits for more than this many commits beyond the first leader's log.
 const OVERTAKING_MARGIN: u64 = 2;
@@ -49,13 +50,13 @@ impl From<bool> for Outlook {
 /// One server since the beginning of a wait.
 #[derive(Clone, Debug, Default)]
 struct ServerSince {
-    // Its last log index, commit index and applied index when the wait began.
+    // The `initial_` fields have its last log index, commit index and applied index when the wait began.
     initial_log_end: u64,
     initial_commit: u64,
     initial_applied: u64,
 
     has_installed_snapshot: bool,
-    /// Whether a packet with data has arrived that a client has sent during the wait.
+    /// Whether the server has received a packet with data that a client sent during the wait.
     has_request: bool,
     ended_syncs: u32,
 }
@@ -169,7 +170,7 @@ impl Wait {
             State::Forwarded => servers.machine(cast.leader).is_stalled.into(),
             State::LongTime => context.is_patience_over.into(),
 
-            // The steps by which a search turns a broken rule of Raft into a failure that a client can see.
+            // The states through which a search turns a broken rule of Raft into a failure that a client can see.
             State::SuccessorSavesOwnEntry => {
                 let successor = servers.node(cast.successor);
                 (successor.log.term(successor.durable) == cast.term).into()

@@ -110,7 +110,7 @@ impl Nodes {
         Ok(())
     }
 
-    /// Makes a node's alarm ring after `delay`, although its clock shows that the alarm is almost due.
+    /// Makes a node's alarm ring after `delay`. Meanwhile its clock shows that the alarm is almost due.
     ///
     /// The clock jumps to just before the alarm, and then runs slowly until the node sets its alarm again or goes down.
     ///

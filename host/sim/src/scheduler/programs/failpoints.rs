@@ -21,7 +21,8 @@ const DOWNTIME_MAX: Micros = 300_000;
 #[derive(Clone, Debug)]
 pub(super) struct Failpoints {
     seed: u64,
-    /// The remaining settings for the injector, the next one last. Their times count from the start of the faults.
+    /// The remaining settings for the injector, as a stack: the last one applies next. Each has its time, which counts
+    /// from the start of the faults.
     pending_settings: Vec<(Micros, Sites)>,
     /// The servers that the scenario does not exempt from kills.
     killable_servers: Vec<NodeId>,
@@ -34,7 +35,7 @@ impl Failpoints {
         let rates = faults.sites.as_ref()?;
         let switched_on = Sites { seed, active: rates.active, fires: rates.fires };
 
-        // Without `until`, healing switches the failpoints off.
+        // An `until` of 0 means no limit. The failpoints are then switched off when all faults are repaired.
         let mut pending_settings = Vec::new();
         if faults.until.0 > 0 {
             pending_settings.push((faults.until.0, Sites { active: Ratio::NEVER, ..switched_on }));

@@ -26,7 +26,7 @@ use raftbox_scenario::Scenario;
 use raftbox_scenario::moves::{EACH_LEADS, Instruction, Move, State, Variation};
 use std::collections::VecDeque;
 
-/// `each-leads` may take `settle` divided by this. The built-in client waits for it as long.
+/// `each-leads` may take `settle` divided by this. The built-in client waits for that move for the same time.
 const SETTLE_DIVISOR: Micros = 4;
 
 /// A move that has not begun.
@@ -34,7 +34,7 @@ const SETTLE_DIVISOR: Micros = 4;
 pub(in crate::scheduler) struct QueuedMove {
     pub(in crate::scheduler) step: StepId,
     pub(in crate::scheduler) what: &'static Move,
-    /// The follower that it prefers.
+    /// The follower that its faults should aim at. For `each-leads`, it is the voter that must become the leader.
     pub(in crate::scheduler) follower: NodeId,
     pub(in crate::scheduler) patience: Micros,
     pub(in crate::scheduler) variation: Variation,
@@ -67,6 +67,7 @@ pub(super) struct MoveQueue {
 
 impl MoveQueue {
     pub(super) fn new(scenario: &Scenario) -> Self {
+        // An `until` of 0 means no limit. If the faults wait for a fact or a setup, their end is not known yet.
         let until = scenario.faults.until.0;
         let waits_for_fact = scenario.faults.once.is_some() || scenario.setup.is_some();
         Self {
@@ -160,8 +161,8 @@ impl MoveQueue {
         }
     }
 
-    /// Makes sure that the scheduler stops at the deadline. The item does nothing else: it is meant for the simulated
-    /// clients of Raft guests, which this cluster lacks.
+    /// Makes sure that the scheduler stops at the deadline. `Item::Timeout` does nothing else here, so its numbers mean
+    /// nothing. It is meant for the simulated clients of Raft nodes written for raftbox, and this cluster has none.
     fn wake_at_deadline(&self, timeline: &mut Timeline) {
         timeline.schedule(self.deadline, Item::Timeout(0, 0, 0));
     }
@@ -226,7 +227,8 @@ impl MoveQueue {
             step_list.report_skipped(queued.step, "the fault window ended before the move began");
         }
 
-        // Healing repairs the faults. But the clients must go on in any case.
+        // Healing repairs the faults, so their repairs are dropped. But only the move's own repair lets the clients
+        // write again.
         self.end(MoveStage::Misses, timeline);
         self.repairs.retain(|(_, repair)| matches!(repair, Command::HoldClients(_)));
         self.is_healed = true;

@@ -129,7 +129,7 @@ pub(super) struct Operator {
     founders: NodeSet,
     /// The index of the program that servers are upgraded to.
     upgrade_program: Option<u8>,
-    /// The time for which it waits for a reply during the faults.
+    /// The time for which the operator waits for a reply in the fault window.
     timeout: Micros,
     timeout_after_faults: Micros,
     /// The end of the fault window.
@@ -250,15 +250,15 @@ impl Operator {
         let at = timeline.now() + delay;
         if self.next_poll_at.is_none_or(|scheduled_at| at < scheduled_at) {
             self.next_poll_at = Some(at);
-            // `Item` is released, and can get no new variant. This one is meant for the simulated clients of Raft
-            // guests, which this cluster lacks.
+            // `Item` is a public type of earlier releases, so it can get no variant for polls. `Item::Ask` is free
+            // here: it is meant for the simulated clients of Raft nodes written for raftbox, and this cluster has none.
             timeline.schedule(at, Item::Ask(0, at));
         }
     }
 
     /// Takes the next action that is possible now, and schedules the next poll.
     pub(super) fn poll(&mut self, context: &mut Context<'_>) {
-        // The queue still has the items of polls that an earlier one has replaced.
+        // Scheduling an earlier poll leaves the item of the later one in the queue. Ignore such an item.
         if self.next_poll_at.is_none_or(|at| at > context.timeline.now()) {
             return;
         }

@@ -44,13 +44,15 @@ impl WaitingMachine {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Starts {
     waiting: Vec<WaitingMachine>,
-    /// The facts, while a machine waits. Those of `StepList` do not serve, because they freeze after the fault window.
+    /// The facts, while a machine waits. `StepList` has facts too, but it stops updating them when the time for faults
+    /// ends.
     facts: Option<Box<Facts>>,
     /// The machine of the setup, until that has succeeded.
     pending_setup: Option<NodeId>,
 
     /// The servers that start again after an exit, each with its delay.
     restart_delays: Vec<(NodeId, Micros)>,
+    /// The time at which the last restarted server has run for `STABLE`, and so counts as one that stays up.
     restarts_proven_at: Micros,
 
     /// Whether the run has clients. Only then does it go on after the fault window.

@@ -35,6 +35,7 @@ pub(super) struct Outstanding {
     sent_attempts: usize,
     /// The attempts that definitely had no effect. It is a set, because a reply may arrive twice.
     refused_attempts: Set<u64>,
+    /// The number of refusals, with duplicates. Only runs of an earlier release use it (see `has_failed`).
     refusing_replies: u64,
 }
 
@@ -101,7 +102,8 @@ impl Client {
         Self { id, next_node: first_node, rotation_node: first_node, known_values, ..Self::default() }
     }
 
-    /// Returns the number of the current operation among its own. That keys the draws, so steps do not shift them.
+    /// Returns the number of the current operation among its own. The random draws depend on this number, so the
+    /// requests of steps do not change them.
     pub(super) fn own_operation(&self) -> u64 {
         self.operation - self.step_operations
     }

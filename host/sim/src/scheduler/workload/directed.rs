@@ -14,7 +14,7 @@ use raftbox_abi::note::ReadMode;
 use raftbox_event::{Cause, ClientId, NodeId};
 use raftbox_scenario::step::Request;
 
-/// The key of reads and writes. The last client of the run reads and checks it.
+/// The key of reads and writes. The auditor, the client that reads every key at the end of the run, checks it.
 const KEY: &[u8] = b"a0";
 
 /// The client that has sent a request.
@@ -48,7 +48,8 @@ impl Workload {
         }
     }
 
-    /// Makes a client send a request. Returns `None` if one must give up its earlier request first; call again then.
+    /// Makes a client send a request. Returns `None` if that client must first give up its earlier request. The caller
+    /// must then call again.
     pub(in crate::scheduler) fn send_directed(
         &mut self,
         request: Request,

@@ -19,7 +19,7 @@ const REGISTERS: char = 'r';
 
 /// The number of families of keys.
 pub(crate) const FAMILY_COUNT: u32 = 3;
-/// The families, in the order in which the auditor reads them.
+/// The families, in the order in which the *auditor* reads them. That client reads every key at the end of a run.
 const FAMILIES: [char; FAMILY_COUNT as usize] = [LISTS, COUNTERS, REGISTERS];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -164,6 +164,7 @@ fn read(mode: ReadMode, key: &[u8]) -> Operation<'_> {
 
 fn draw_read_mode(spec: &Clients, draw: &mut Draw) -> ReadMode {
     match spec.reads {
+        // The weights are in the order of `READ_MODES`. If no other mode than the log has one, nothing is drawn.
         [_, 0, 0, 0] => ReadMode::Log,
         weights => READ_MODES[weighted_index(draw, &weights)],
     }

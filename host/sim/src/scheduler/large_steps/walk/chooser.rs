@@ -53,14 +53,15 @@ const CRASH_DURING_CALM: Odds = Odds(1, 2);
 const REPLACE_DISK: Odds = Odds(1, 2);
 /// A crashed node restarts.
 const RESTART_CRASHED: Odds = Odds(1, 2);
-/// The messages that the last step has left in flight go on.
+/// The messages that the last step has left in flight are delivered.
 const DELIVER_HELD: Odds = Odds(1, 2);
 /// An old message follows a restart or a membership change.
 const REDELIVER_AFTER_CHANGE: Odds = Odds(1, 2);
 /// `Calm` follows that message.
 const CALM_AFTER_REDELIVERY: Odds = Odds(3, 8);
-/// A node gets a *flood* of old messages: in an episode that redelivers, and in any other.
+/// A node gets a *flood* of many old messages, in an episode that redelivers messages.
 const FLOOD: Odds = Odds(1, 6);
+/// A node gets a flood in any other episode.
 const RARE_FLOOD: Odds = Odds(1, 12);
 /// An election follows a restart or a membership change.
 const ELECT_AFTER_CHANGE: Odds = Odds(1, 2);
@@ -428,7 +429,8 @@ impl Chooser<'_> {
         }
     }
 
-    /// Adds random voters to `nodes` until they are a quorum. The last draw is unused, but must stay.
+    /// Adds random voters to `nodes` until they are a quorum. The last draw is unused, but removing it would shift all
+    /// later draws.
     fn grow_to_quorum(&mut self, mut nodes: NodeSet, members: Members) -> NodeSet {
         while let Some(voter) = self.dice.node(members.voting() - nodes)
             && !members.is_quorum(nodes)
@@ -440,14 +442,15 @@ impl Chooser<'_> {
 
     // Old messages.
 
-    /// Plans that a node gets many old messages, and that its answers are lost: the last ones, or a few of each kind.
+    /// Plans that a node gets many old messages: either the newest ones, or a few of each kind. Its answers are lost.
     fn draw_flood(&mut self, node: NodeId) -> Option<Act> {
         let newest_first = self.rounds.history().kept().iter().rev();
         let deliverable = newest_first.filter(|message| message.id.to == node && message.may_arrive());
         let pool_size = if self.happens(FLOOD_WITH_NEWEST) { FLOOD_MAX } else { 8 * FLOOD_MAX };
         let mut messages = Vec::from_iter(deliverable.take(pool_size));
 
-        // Of two random messages, drop the one whose size is more common. So rare kinds tend to stay.
+        // Of two random messages, drop the one whose size is more common. The size stands in for the kind of a message,
+        // so rare kinds tend to stay.
         while messages.len() > FLOOD_MAX {
             let first = self.dice.below(messages.len());
             let second = self.dice.below(messages.len());

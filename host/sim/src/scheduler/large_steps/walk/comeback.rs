@@ -23,10 +23,11 @@ use raftbox_scenario::step::{Act, Large, Request, Talk, Target};
 
 /// The number of writes that the leader loses. They must reach beyond the write and the no-op of both later terms.
 const LOST_WRITES: usize = 5;
-/// The number of the witness's messages that arrive again. Its very last one can be the reply to a heartbeat.
+/// How many of the witness's last messages arrive again. One is not enough, because the very last can be the reply to a
+/// heartbeat.
 const OLD_REPLIES: usize = 2;
 
-/// A comeback whose old replies are still to come. They have no names before its other steps have run.
+/// A comeback whose old replies are still to come. They can be chosen only after its other steps have sent them.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Comeback {
     leader: NodeId,
@@ -46,7 +47,7 @@ impl Chooser<'_> {
         }
         let rival = self.dice.node(majority)?;
 
-        // The last write gets all copies but one.
+        // The last write reaches one node fewer than a quorum.
         let mut minority = NodeSet::only(leader);
         for node in majority.iter() {
             if !members.is_quorum(minority | NodeSet::only(node)) {
@@ -55,6 +56,7 @@ impl Chooser<'_> {
         }
 
         let with_leader = |nodes| among(nodes | NodeSet::only(leader));
+        // First all nodes (the empty set) run without faults. Then come the first three rows of the table above.
         let mut steps = vec![Large::Calm(NodeSet::EMPTY)];
         steps.push(Large::Lead(Target::Node(leader), Talk::default()));
         steps.extend([ask(leader, Request::Write, with_leader(NodeSet::only(witness))); LOST_WRITES]);

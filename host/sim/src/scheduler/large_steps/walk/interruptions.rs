@@ -25,7 +25,8 @@ impl Chooser<'_> {
         };
         steps.push(heartbeat(leader, partial_transfer));
 
-        // Something else can happen before the transfer goes on.
+        // Before the transfer goes on, the member can restart, the leader can take a newer snapshot, or the member can
+        // campaign.
         match self.dice.below(4) {
             0 if self.walk.may_crash => steps.push(reboot(member)),
             1 => steps.extend(new_snapshot),
@@ -38,7 +39,7 @@ impl Chooser<'_> {
             _ => {}
         }
 
-        // Only a time without faults (`calm`) shows whether the member ever catches up.
+        // Only a time without faults (`Calm`; the empty set means all nodes) shows whether the member ever catches up.
         steps.push(if self.dice.chance(1, 2) {
             Large::Calm(NodeSet::EMPTY)
         } else {
@@ -47,7 +48,8 @@ impl Chooser<'_> {
         self.plan(steps)
     }
 
-    /// Plans that a node restarts during a request. A similar one follows, and then old messages about the first.
+    /// Plans that a node restarts during a request. A similar request follows. Then `node_to_flood` gets many old
+    /// messages, which can include those about the first request.
     pub(super) fn interrupt_request(&mut self) -> Option<Act> {
         let (leader, member) = self.draw_leader_and_member()?;
         let unfinished = Talk { rounds: Some(self.dice.pick(&[0, 1, 2, 3, 3])), ..Talk::default() };

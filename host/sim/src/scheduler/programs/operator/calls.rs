@@ -21,7 +21,8 @@ const REPLY_BYTES_MAX: usize = 1 << 20;
 const EXCERPT_MAX: usize = 160;
 /// How long the operator still waits for a reply after the server has ended.
 const GRACE_PERIOD: Micros = 50_000;
-/// The pause after a call, unless it confirms a change or a list, is the timeout divided by this number.
+/// After a call, the operator pauses for its timeout divided by this number. It does not pause after a confirmed change
+/// or a correct list of members.
 const PAUSE_DIVISOR: Micros = 20;
 
 /// A request that a step wants sent to a server.
@@ -54,7 +55,7 @@ pub(super) enum Purpose {
 pub(super) struct Call {
     purpose: Purpose,
     server: NodeId,
-    /// The boot of that server when the call began.
+    /// How often that server had booted when the call began. A change shows a restart.
     server_boot: u32,
     /// Whether that server was the leader then.
     is_at_leader: bool,

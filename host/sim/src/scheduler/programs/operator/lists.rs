@@ -43,7 +43,8 @@ impl Operator {
     pub(super) fn check_list(&mut self, server: NodeId, list: &str, timeline: &mut Timeline) {
         let mut wrong_entry = self.find_wrong_entry(list);
 
-        // Either result of an abandoned change is right, but all members must list the same. The majority decides.
+        // The operator may have given up a change without knowing its result. Either result is then right, but all
+        // members must list the same. The majority decides.
         let mut is_unanimous = true;
         let changed_number = self.roster.server(self.job_node).number;
         let listed = self.listed_standing(list, changed_number);
@@ -69,10 +70,12 @@ impl Operator {
     fn find_wrong_entry(&self, list: &str) -> Option<(u8, Standing)> {
         for node in self.group.iter() {
             let Server { number: current_number, standing, or: alternative, .. } = self.roster.server(node);
+            // Check each server that this machine has had. For the number 22, these are 2, 12 and 22.
             for number in (current_number % NUMBER_STEP..=current_number).step_by(NUMBER_STEP.into()) {
                 let listed = self.listed_standing(list, number);
                 let is_wrong = if number == current_number {
-                    // A list cannot tell a removed server from a spare. An uncertain standing is not judged.
+                    // A list cannot tell a removed server from a spare, so `min` turns `Removed` into `Spare`. A
+                    // standing with an `alternative` is uncertain, and is not judged.
                     alternative.is_none() && listed != standing.min(Standing::Spare)
                 } else {
                     // This is an earlier server on the same machine.

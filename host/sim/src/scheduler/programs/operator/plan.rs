@@ -1,4 +1,4 @@
-//! Turns a job of the operator, a simulated administrator, into [`Stage`]s, in the order that a careful one would use.
+//! Turns a job of the operator, a simulated administrator, into [`Stage`]s, in a safe order.
 //!
 //! ```text
 //! job      replace the voter S2 by a server with a new name
@@ -6,8 +6,8 @@
 //!          install the new server, start it, add it, wait until it has caught up
 //! ```
 //!
-//! The steps of a scenario can ask for anything, and shrinking removes some of them. So each job is checked when it
-//! begins, against the *standing* of its server: voter, learner, spare or removed.
+//! The steps of a scenario can ask for anything, and shrinking a failing run removes some of them. So each job is
+//! checked when it begins, against the *standing* of its server: voter, learner, spare or removed.
 //!
 //! A machine is *used* if it has ever run. The cluster knows a server by its *number*: that of its machine at first,
 //! and `NUMBER_STEP` more with each new name. A *founder* is one of the first voters.
@@ -123,6 +123,7 @@ impl Operator {
     fn plan_retirement(&self, node: NodeId) -> Planned {
         let removal = self.plan_change(node, Change::Remove)?;
         let mut stages = Vec::from(SHUT_DOWN);
+        // With fewer than three voters, the others are no majority without this one.
         if self.roster.server(node).votes() && self.voter_count() < 3 {
             stages.insert(0, removal);
         } else {
@@ -175,7 +176,8 @@ impl Operator {
         };
         stages.push(Stage::Record(installation));
 
-        // Start it, and make it a member.
+        // Start it, and make it a member. If `joining` is empty, the server joins by itself. With `add_first`, it
+        // starts only after the first change.
         if joining.is_empty() {
             joining = vec![Stage::Record(Operation::Requests(Change::Add)), Stage::Start, Stage::AwaitJoin];
         } else if self.config.add_first {

@@ -17,7 +17,8 @@ use raftbox_observe::members::NodeSet;
 use raftbox_observe::roster::Roster;
 use std::collections::BTreeMap;
 
-/// Returns the machine of a server. Its number is the last in its name (`10.0.0.3`), or else the first (`3-4711`).
+/// Returns the machine of the server with this name. It tries the last number in the name (3 in `10.0.0.3`), and then
+/// the first (3 in `3-4711`).
 pub(super) fn machine_named(roster: &Roster, name: &str) -> Option<NodeId> {
     let mut numbers = name.split(|letter: char| !letter.is_ascii_digit()).filter(|digits| !digits.is_empty());
     let last = numbers.next_back();
@@ -90,6 +91,8 @@ mod tests {
     #[test]
     fn a_majority_or_the_server_itself_settles_a_standing() {
         let mut reports = Reports::new((1..=4).map(|node| (node, Voter)).collect());
+        // All lines are about S4, as in the table at the top. A result is (settled, also possible), or `None` if
+        // nothing has changed.
         let mut add = |reporter, standing| reports.add(reporter, 4, standing);
         assert_eq!(
             [1, 2, 3].map(|reporter| add(reporter, Removed)),
@@ -105,6 +108,7 @@ mod tests {
     #[test]
     fn a_name_ends_or_begins_with_a_current_number() {
         let named = |name| machine_named(&Roster::default(), name);
+        // 13 would be a later server on machine 3, which this roster does not have.
         assert_eq!(["s2", "10.0.0.3", "4-4711", "10.0.0.13", "a"].map(named), [Some(2), Some(3), Some(4), None, None]);
     }
 }

@@ -3,6 +3,8 @@
 //! A *job*, such as the replacement of a server, is a list of *stages* on one machine. The operator cannot block, so
 //! each poll advances the first stage again, until that is done. Some stages wait for servers to apply entries. The
 //! operator knows about that only if the servers print their applied indexes. Otherwise it waits for a fixed time.
+//!
+//! The operator's *roster* has the membership of each server. `heals_at` is the time at which the faults end.
 
 use super::{Context, Operator};
 use raftbox_event::{Cause, Change, DiskFault, Micros, NodeId, Operation, Signal, Standing};
@@ -27,8 +29,10 @@ pub(super) enum Stage {
     ShutDown,
     /// Shut down all removed servers.
     ShutDownRemoved,
+    /// Erase the disk.
     Wipe,
     Start,
+    /// Add this operation to the events of the run.
     Record(Operation<'static>),
 }
 
@@ -46,7 +50,7 @@ pub(super) struct StageState {
     since: Micros,
     /// The highest applied index of each Raft group, when the stage began.
     goal: Goal,
-    /// The boot of the machine, when the stage began.
+    /// How often the machine had booted when the stage began. A change shows a restart.
     boot: u32,
     last_signal: Option<Signal>,
 }
