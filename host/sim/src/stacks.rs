@@ -76,7 +76,7 @@ pub struct Wanted<'a> {
     pub numbers: BTreeSet<EventNumber>,
 }
 
-/// The wanted stacks, or `None` if the repeated run has other events.
+/// The wanted stacks, or `None` if the repeated run differs from the recorded one.
 pub type Found = Option<Sources>;
 
 impl Stacks {
@@ -227,7 +227,7 @@ fn last_of_library<'a>(calls: impl DoubleEndedIterator<Item = &'a Call>) -> Opti
 mod tests {
     use super::*;
 
-    /// Returns a call of a thread at a line of the user. With 0, its stack has no such line.
+    /// Returns a call of a thread at a line of the user. If `line` is 0, its stack has no line of the user's code.
     fn call(thread: u32, kind: CallKind, line: u32) -> Call {
         let frame = Frame { function: "f".into(), file: "main.rs".into(), line, in_dependency: false };
         Call { events_before: 0, kind, goroutine: None, thread, frames: Vec::from_iter((line > 0).then_some(frame)) }
@@ -235,6 +235,7 @@ mod tests {
 
     #[test]
     fn a_write_of_a_worker_names_the_line_that_has_woken_it() {
+        // Thread 1 wakes a thread in line 12, and calls a library in line 26. Then thread 2 writes.
         let line_of_write = |woken_thread| {
             let request = call(1, CallKind::Wake(vec![woken_thread]), 12);
             let calls = [request, call(1, CallKind::Library, 26), call(2, CallKind::Direct, 0)];

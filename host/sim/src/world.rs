@@ -400,7 +400,8 @@ impl<E: Engine<Turn>> World<E> {
 
     /// Returns the index of the guest for a boot, and makes sure that the node has an instance of it.
     fn prepare_guest(&mut self, index: usize, node: NodeId, boot: u32) -> Result<usize, Abort> {
-        // The operator of programs can choose one during the run, for example for an upgrade. `new` cannot know that.
+        // The *operator*, a simulated administrator of programs, can choose the guest during the run, for example for
+        // an upgrade. `new` cannot know that.
         if let Some(program) = self.turn().roster.server(node).program
             && self.has_programs()
         {
@@ -513,7 +514,8 @@ impl<E: Engine<Turn>> World<E> {
         }
     }
 
-    /// Puts an order or a request for a census into the inbox of a program, and wakes it.
+    /// Puts a command into the inbox of a program, and wakes it. An *order* is a request that the built-in client must
+    /// send. A *census* is a report of the resources that the program uses.
     #[cold]
     fn fill_inbox(&mut self, node: NodeId, fill: &dyn Fn(&mut inbox::Inbox)) -> Result<Applied, Abort> {
         let index = match self.require_up(node) {
@@ -610,6 +612,7 @@ impl<E: Engine<Turn>> World<E> {
             Input::Disk { node, fault } => self.apply_disk_fault(node, fault)?,
             Input::Operate { node, operation: Operation::Pulls(lever, successor_id) } => {
                 let index = self.require_up(node)?;
+                // A lever makes a server's Raft library act, for example take a snapshot.
                 self.context(index).inbox.add_lever(lever, successor_id);
             }
             Input::Operate { node, operation: Operation::FailsCall(call, nth) } => {

@@ -1,7 +1,10 @@
 //! The record of a run: its events, the checkers that have judged them, and the lines that guests have logged.
 //!
-//! Live runs and replays add to it one *step* at a time: a cause, followed by the effects of the node that it reached.
-//! Each event is decoded once, and then goes to the checkers, to the scheduler of a live run, and to the caller.
+//! Live runs and replays add to it one *step* at a time: an input (a *cause*), followed by the effects of the node that
+//! it reached. Each event is decoded once, and then goes to the checkers, to the scheduler of a live run, and to the
+//! caller.
+//!
+//! A *guest* is the code of a node. The *digest* is a hash of the run's header and all its events.
 
 use crate::scheduler::workload::FAMILY_COUNT;
 use crate::scheduler::{Scheduler, healed_majority};
@@ -89,7 +92,8 @@ impl Record {
         let cause = Event::Cause(cause);
 
         for offset in 0..turn.step.ends().len() {
-            // The turn has its events in encoded form. The first one is the cause, which needs no decoding.
+            // The turn has its events in encoded form, and `ends` has one offset for each. The first one is the cause,
+            // which needs no decoding.
             let decoded_event;
             let event = if offset == 0 {
                 &cause
@@ -125,8 +129,9 @@ impl Record {
     /// Keeps a *census*, the report of the resources that a server uses at the end of a run. Returns whether the step
     /// that has taken it is part of the run.
     ///
-    /// It is only if a limit judges it, or if the server ends in it, as with a cycle of locks. Otherwise counting would
-    /// change the digest, and the last turn of each server, which the report of a failure examines.
+    /// The step is part of the run only if a checker compares the census with a limit, or if the server ends in that
+    /// step, as with a cycle of locks. Otherwise the step is left out. It would change the digest, and it would become
+    /// the last turn of each server, which the report of a failure examines.
     #[cold]
     pub(super) fn keep_census(&mut self, turn: &Turn) -> bool {
         let mut is_part_of_run = false;

@@ -2,8 +2,9 @@
 //!
 //! A *cause* is an input of the world, such as a message that arrives. The causes alone reproduce every effect.
 //!
-//! One kind is special. A [`Cause::Decide`] records a fault in the middle of a node's turn, such as a failed write. It
-//! begins no step of its own. The world's injector gets all such decisions in advance, and repeats each in its turn.
+//! One kind is special. A [`Cause::Decide`] records a fault in the middle of a node's turn, such as a failed write.
+//! Every other cause begins a *step*, which consists of that cause and its effects, but a decision does not. The
+//! world's injector gets all such decisions in advance, and repeats each in its turn.
 
 use super::record::Record;
 use crate::engine::{Abort, Engine};
@@ -16,7 +17,8 @@ use raftbox_observe::Observed;
 use raftbox_scenario::plan::Header;
 use std::rc::Rc;
 
-/// Runs recorded causes again. Returns the record, whose digest starts with `identity`, and the number of turns.
+/// Runs recorded causes again. Returns the record, and the number of turns (calls into nodes). `identity` is the
+/// encoded header, with which the hash of the events starts.
 ///
 /// # Errors
 /// If the engine failed.

@@ -1,4 +1,4 @@
-//! The disk of a node. Writes are durable only after a sync; of the others, a crash leaves some sectors.
+//! The disk of a node. Writes are durable only after a sync. A crash keeps some sectors of the unsynced writes.
 //!
 //! A [`Disk`] has numbered files. It holds their durable data, and a queue of *operations*: the writes and truncations
 //! that are not durable yet. A sync covers the operations that were issued before it, and *settles* them. If it
@@ -81,8 +81,8 @@ pub struct Disk {
     given_up: Vec<Extent>,
     /// The given-up extents that the next sync of their file saves after all, with their content at that time.
     retried: Vec<Extent>,
-    /// Whether a sync saves each written page whole, with its current content. If not, as in old releases, a truncation
-    /// cuts `given_up`.
+    /// Whether a sync saves each written page whole, with its current content. It is false for runs of old releases, in
+    /// which a truncation also shortens the extents in `given_up`.
     pub(super) saves_whole_pages: bool,
     /// Whether a program's write has landed at a wrong offset since the last crash. Events lack that offset, so syncs
     /// then cover whole files.

@@ -273,6 +273,7 @@ mod tests {
             Effect::Sync { node: 1, sync: 0, ticket: 0 },
             ALARM,
         ];
+        // Returns the indexes of the effects above that match a crash point.
         let which = |point: CrashPoint| {
             let is = |(n, effect): &(u32, &Effect<'_>)| point.is(*n, effect);
             (0..).zip(&effects).filter(is).map(|(n, _)| n).collect::<Vec<_>>()
@@ -317,6 +318,8 @@ mod tests {
     #[test]
     fn some_sites_are_active_in_a_run_and_fire_now_and_then() {
         let half = Ratio { times: 1, of: 2 };
+        // Counts how often a fault point fires in 200 visits. About half of the 40 points should be active, and an
+        // active one should fire about 100 times.
         let fires = |seed, name| {
             let mut injector = Injector::default();
             injector.order(Injection::Sites(Sites { seed, active: half, fires: half }));

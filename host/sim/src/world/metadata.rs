@@ -5,7 +5,7 @@
 //! the *journal of names*, has a line for each change of a directory. The file system in `raftbox-programs` keeps
 //! everything else that must outlive a boot in the disk's [`Metadata`].
 //!
-//! A change is durable at once, as a journaling file system can make it, so it needs no event.
+//! A change of the metadata is durable at once, as it can be in a journaling file system. So it needs no event.
 //!
 //! The disk also records the damage of faults here. The file system can then report that a program has read damaged
 //! data, which can excuse the program's failure. A byte is *corrupted* if it is known to be wrong, and *in doubt* if it
@@ -120,7 +120,7 @@ pub struct Metadata {
     /// The time of the last change of each folder, by its path.
     pub folders: BTreeMap<String, u64>,
     /// The permissions that a new file or folder has after a line of the journal of names, by the number of that line.
-    /// They really come from a later line, which a crash can lose.
+    /// The journal itself has them only in a later line, which a crash can lose.
     pub permissions: BTreeMap<u64, u16>,
     /// Whether a fault has changed or moved the disk.
     pub had_fault: bool,

@@ -242,8 +242,9 @@ impl Turn {
         self.step.effect(&DiskEncounter::failed_write(node, &file.to_le_bytes()));
     }
 
-    /// Counts a call on a file. Returns whether a fault lets it fail, and records that as a note.
+    /// Counts a call on a file. Returns whether a fault makes it fail, and records that as a note.
     pub fn call_fails(&mut self, call: FileCall) -> bool {
+        // The count includes the failing call, and 0 means that no failure is planned.
         let remaining = &mut self.context().calls_until_failure[call as usize];
         let fails = *remaining == 1;
         *remaining = remaining.saturating_sub(1);
@@ -278,7 +279,8 @@ impl Turn {
         }
     }
 
-    /// Whether a lever lets some work wait now. The program asks right before that work, so the lever has an effect.
+    /// Whether a lever stalls this work now. The program asks right before that work, so the lever then counts as
+    /// performed.
     pub fn must_wait(&mut self, work: Work) -> bool {
         let Some(number) = self.context().inbox.stalling_lever(work) else { return false };
         self.note_lever(number);

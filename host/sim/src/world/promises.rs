@@ -58,7 +58,7 @@ struct Sample {
     bytes: [u8; SAMPLE_BYTES_MAX],
 }
 
-/// Two facts about the content of a file. The default is true of each file.
+/// Two facts about the content of a file. The default value is true of any file.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Witness {
     least_size: u64,
@@ -203,7 +203,8 @@ impl Promises {
 
 // A boot calls these.
 impl Promises {
-    /// Whether a boot with these mounts must keep the promises. Other mounts can hide any file, so they end them.
+    /// Whether a boot with these mounts must keep the promises. A change of the mounts can hide any file, so it voids
+    /// all promises.
     pub fn apply_to(&mut self, mounts: &[(String, PathBuf)]) -> bool {
         self.is_void |= self.mounts.get_or_insert_with(|| mounts.to_vec()) != mounts;
         !self.is_void
@@ -243,7 +244,8 @@ impl Promises {
     }
 }
 
-/// Applies a change to the paths that the program has created. It can also name others, which the machine provides.
+/// Applies a change to the paths that the program has created. A change can also name a path that the machine provides,
+/// which `names` lacks.
 fn apply(names: &mut BTreeMap<String, Named>, change: &NameChange) {
     match change {
         NameChange::Create(path, named) => {
@@ -261,7 +263,7 @@ fn apply(names: &mut BTreeMap<String, Named>, change: &NameChange) {
             if old == new
                 || matches!(names.get(old), Some(named @ Named::File(_)) if names.get(new) == Some(named)) => {}
         NameChange::Move(old, new) => {
-            // `0` follows `/` in the order of bytes.
+            // `0` follows `/` in the order of bytes, so this range has exactly the paths below `old`.
             let below = format!("{old}/")..format!("{old}0");
             let mut moved = Vec::from_iter(names.extract_if(below, |_, _| true));
             moved.extend(names.remove_entry(old));

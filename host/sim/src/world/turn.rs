@@ -13,8 +13,8 @@
 //! 3. takes the context back from [`Turn::end`].
 //!
 //! An import that acts checks its limits, acts, and records an *effect*. The injector can crash the node right after
-//! any effect. Notes and log lines only report, so no crash follows them. After a crash, or beyond a limit, the import
-//! returns a [`Stop`], which ends the call at once.
+//! any effect. *Notes*, the guest's reports of its Raft state, and log lines only inform, so no crash follows them.
+//! After a crash, or beyond a limit, the import returns a [`Stop`], which ends the call at once.
 
 use crate::engine::{Host, PANIC, Stop};
 use crate::world::disk::Disk;
@@ -74,13 +74,14 @@ pub struct NodeContext {
     counted_second: u64,
     /// The number of events that it has caused in that second.
     events_in_second: u32,
-    /// For a script: the number of messages that it has sent in that second.
+    /// For a script: the number of messages that it has sent in that second. It is `None` for other guests.
     script_messages_in_second: Option<u32>,
     /// For a program: whether `stream` has changed, and the program does not know it yet.
     pub(super) is_reseeded: bool,
-    /// For a program: the levers and orders of this boot.
+    /// For a program: the scheduler's commands in this boot, such as "take a snapshot" or "send this request".
     pub(super) inbox: Inbox,
-    /// For a program: the number of calls of each [`FileCall`] up to the one that fails, or 0. It outlives a boot.
+    /// For a program: a countdown for each [`FileCall`]. 1 means that the next call fails, and 0 that none does. It
+    /// outlives a boot.
     pub(super) calls_until_failure: [u8; FileCall::ALL.len()],
     /// For a program: the most bytes that it has written to a socket in one call, in any boot.
     #[cfg(feature = "wasmtime")]
@@ -538,6 +539,7 @@ impl Host for Turn {
     #[inline]
     fn note(&mut self, kind: u32, body: &[u8]) -> Result<(), Stop> {
         self.count_report("a note", body.len())?;
+        // A script sends this note at each boot. From then on, its messages count against the limit for scripts.
         if kind == figure2::COMPLETE {
             self.context().script_messages_in_second.get_or_insert(0);
         }

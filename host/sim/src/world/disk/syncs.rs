@@ -4,8 +4,9 @@
 //! were issued before it, and *settles* them when it ends: they leave the queue, and are durable if it succeeds, or
 //! lost if it fails. Until then they are *in doubt*. Syncs end in the order of their start.
 //!
-//! The sync of a Raft guest covers all files. That of an ordinary server (a *program*) has a [`SyncScope`], which is
-//! mostly one file and the directories. It can be limited further to some bytes, as `msync` does.
+//! A node reads the *view*: the durable data with the queued operations on top. The sync of a *guest*, a Raft node
+//! written for raftbox, covers all files. That of an ordinary server (a *program*) has a [`SyncScope`], which is mostly
+//! one file and the directories. It can be limited further to some bytes, as `msync` does.
 //!
 //! ```text
 //! action                        queue      durable
@@ -29,6 +30,7 @@ pub(super) struct PendingSync {
     pub(super) issued_before: u64,
     /// The files that it covers; `None` for all files.
     scope: Option<SyncScope>,
+    /// The part of the file that it covers.
     bytes: SyncedBytes,
 }
 
@@ -118,6 +120,7 @@ impl Disk {
         if !ok || self.lies {
             self.suspect_written_bytes();
         }
+        // A lying disk reports success, but leaves the operations in the queue.
         if ok && self.lies {
             return Some(sync.ticket);
         }
@@ -132,8 +135,8 @@ impl Disk {
 
         // The node can read the durable data again, so its view is dropped.
         if self.operations.is_empty() && !self.has_failed_sync {
-            // The comparison is only for guests. A program's removed files leave the view before they leave the durable
-            // data.
+            // The comparison is only for guests, whose syncs have no scope. A program's removed files leave the view
+            // before they leave the durable data.
             let view = self.view.take().filter(|_| sync.scope.is_none());
             assert!(view.is_none_or(|view| view == self.durable), "a node reads the same before and after a sync");
         }
@@ -148,8 +151,8 @@ impl Disk {
         Some(sync.ticket)
     }
 
-    /// Records that a sync has lost writes. Only bytes that a file has, on the disk or in the node's view, can then be
-    /// wrong.
+    /// Records that a sync has lost writes. Each file is then suspect up to its length on the disk or in the node's
+    /// view, whichever is greater.
     #[cfg(any(test, feature = "wasmtime"))]
     fn suspect_written_bytes(&mut self) {
         self.metadata.had_fault = true;
