@@ -1,6 +1,6 @@
-//! The state that the commands of one `raftbox test` share: the kept files, and then the searches.
+//! A *batch*: the commands that one `raftbox test` runs, and the state that they share.
 //!
-//! Any other command is a batch of its own.
+//! `raftbox test` first runs the kept files, and then the searches. Any other command is a batch of its own.
 //!
 //! A *kept file* is a regression test from `raftbox keep`. A *search* runs many seeds. All these commands write one
 //! JUnit report, in which each search is a *suite*.
@@ -25,7 +25,7 @@ pub(crate) struct Batch {
     earlier_suites: usize,
     /// The kept file that the command runs.
     pub(crate) kept_file: Option<String>,
-    /// The test or the property of that file.
+    /// The name of the test or the property whose failure that file keeps.
     pub(crate) kept_property: Option<String>,
 }
 

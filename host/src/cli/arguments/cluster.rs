@@ -1,6 +1,9 @@
 //! The arguments of `raftbox cluster`, which `commands/cluster.rs` runs.
 //!
 //! `clap` turns the doc comments of the fields into the text of `--help`.
+//!
+//! A *guest* is a Raft node written for raftbox, unlike the ordinary servers of a cluster. A *pack* is a file with
+//! built servers. A `Recipe` describes a cluster before its build.
 
 use super::help_texts::{EXIT_CODES, SAVED_RUN};
 use super::search_flags::SearchFlags;

@@ -1,6 +1,8 @@
 //! The arguments of `raftbox conformance`, which `commands/conformance.rs` runs.
 //!
 //! `clap` turns the doc comments of the fields into the text of `--help`.
+//!
+//! A *guest* is a Raft node written for raftbox. A `Case` is one scenario with one seed.
 
 use super::execution::Jobs;
 use super::help_texts::{EXIT_CODES, VERBOSE};

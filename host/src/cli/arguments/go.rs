@@ -2,6 +2,9 @@
 //!
 //! The command line mixes the flags of raftbox with those of `go test`. So [`Args`] takes all words, and [`Test`] later
 //! parses those of raftbox. `clap` turns the doc comments into the text of `--help`.
+//!
+//! The *schedule* is the set of rules by which a seed orders and interrupts goroutines. A *tap* is code that raftbox
+//! adds to a Raft library, to check the rules of Raft.
 
 use super::course::Course;
 use super::help_texts::EXIT_CODES;

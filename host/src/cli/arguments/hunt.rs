@@ -1,6 +1,9 @@
 //! The arguments of `raftbox hunt`, which `commands/hunt.rs` runs.
 //!
 //! `clap` turns the doc comments of the fields into the text of `--help`.
+//!
+//! A *hunt* runs many seeds of a scenario. A *pack* is a file with built servers. A *ledger* is a file with the result
+//! of each seed.
 
 use super::help_texts::{EXIT_CODES, SAVED_RUN};
 use super::search_flags::SearchFlags;

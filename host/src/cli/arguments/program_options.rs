@@ -65,7 +65,7 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    /// Makes the command a part of a batch.
+    /// Makes the command a part of a *batch*: the commands of one `raftbox test`, which share their reports.
     pub(crate) fn join(&mut self, batch: &Batch) {
         self.execution.reports.batch = batch.clone();
     }

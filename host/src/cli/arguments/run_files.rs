@@ -1,6 +1,9 @@
 //! The flags that ask for more about one run: its files, its link, and the moment at which it was bound to fail.
 //!
 //! `work/run_files.rs` writes the files, and `work/sharing.rs` makes the link.
+//!
+//! A *link* is a short text with which somebody else can repeat the run. The *page* is raftbox's web application. A
+//! *guest* is a Raft node written for raftbox, and a *program* is an ordinary server.
 
 use crate::site::address::SiteAddress;
 use clap::ValueHint;

@@ -1,7 +1,9 @@
 //! The flags that `hunt` and `cluster` share.
 //!
-//! The two commands are one search. They differ only in their default seeds, in the form of `--shrink`, and in the
-//! layout of their result.
+//! Both commands run the same search over many seeds. They differ only in their default seeds, in the form of
+//! `--shrink`, and in the layout of their result.
+//!
+//! The *account* of a failure lists the few events that led to it.
 
 use super::bug_report::BugReport;
 use super::comparison::ComparisonFlag;

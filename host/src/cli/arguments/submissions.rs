@@ -77,11 +77,12 @@ impl Submissions {
             } else if scripts::is_script(path) {
                 self.add(path, read(path));
             } else if !is_script_file(path) {
+                // The other files that `raftbox new --script` writes are expected, and are not reported.
                 self.skip(path, "is not a .js file");
             }
         }
 
-        // Any other folder has a row for something in it.
+        // Report a folder itself only if nothing in it was reported, so that no student's folder goes unnoticed.
         if self.scripts.len() == scripts_before && self.skipped.len() == skipped_before {
             self.skip(folder, "has no .js file");
         }

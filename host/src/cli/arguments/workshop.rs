@@ -1,6 +1,8 @@
 //! The arguments of `raftbox workshop`, which `commands/workshop.rs` runs.
 //!
 //! `clap` turns the doc comments of the fields into the text of `--help`.
+//!
+//! A *script* is a student's Raft in JavaScript, and a *stage* is one task of the workshop.
 
 use super::execution::Jobs;
 use super::help_texts::{EXIT_CODES, VERBOSE};
@@ -56,6 +58,7 @@ impl Args {
         if self.stage.is_empty() {
             return stages().iter().collect();
         }
+        // `BREAK_IT` is an extra stage without a number. It runs only if the user names it.
         let all = stages().iter().chain(workshop::stage(BREAK_IT));
         all.filter(|stage| self.stage.iter().any(|chosen| chosen.id == stage.id)).collect()
     }

@@ -72,7 +72,8 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     }
 }
 
-/// Checks one history, and prints its result. The first one that is not linearizable takes the pending pictures.
+/// Checks one history, and prints its result. The first history that is not linearizable is drawn into the files of
+/// `pending_pictures`, which empties that list.
 fn check_file(
     file: &Path,
     args: &Args,
@@ -121,7 +122,8 @@ fn check_file(
     Ok(CheckResult { outcome, memory_bytes: judgement.checked.report.bytes })
 }
 
-/// Returns why a result is inconclusive, and what the user can do. Returns `None` for any other result.
+/// Returns why a result is inconclusive, and what the user can do. Returns `None` for any other result. `expired_limit`
+/// is the time limit, if the check has reached it.
 pub(crate) fn inconclusive_reason(
     loaded: &LoadedHistory,
     judgement: &Judgement<'_>,

@@ -2,8 +2,9 @@
 //!
 //! A [`Session`] runs the seeds of each package as soon as it is built.
 //!
-//! The *schedule* is the set of rules by which a seed orders and interrupts goroutines. It has versions, so that the
-//! commands of earlier releases repeat. A *tap* is code that reports from inside a Raft library, for the rules of Raft.
+//! The *schedule* is the set of rules by which a seed orders and interrupts goroutines. It has versions, so that a
+//! command from an earlier release still gives the same run. A *tap* is code that reports from inside a Raft library,
+//! for the rules of Raft.
 
 use super::session::Session;
 use crate::Error;
@@ -87,6 +88,7 @@ pub(crate) fn run(
             break;
         }
 
+        // The command that repeats a seed: its words before the seed, and those after it.
         let command = [format!("go test{}", spaced(&package.patterns())), flags_to_repeat(&flags, schedule)];
         let build_result = build_go_package(&go, &flags, &package, environment, &mut output_if(is_text, out));
         match build_result {
@@ -117,6 +119,7 @@ fn build_for_coverage(
     let flags = flags.clone();
     let package = package.clone();
     Box::new(move |_name| {
+        // `true` builds the tests of the package.
         let build = go.build_for_debugger(&package, &flags, true, Variant::LinesOnly);
         let mut build = build.map_err(|failure| Error::Build(failure.0))?;
         for other in &mut build.packages {

@@ -77,6 +77,7 @@ fn check_out(file: &Path) -> Result<(), Error> {
 fn finish(keeping: &Keeping<'_>, draft: Draft, out: &mut dyn Write) -> Result<u8, Error> {
     let Draft { path, own_scenario, kept, description, measured } = draft;
 
+    // `seeds` is the number of seeds that the file must run to fail reliably.
     let (Some(seeds), Some(failing_seed)) = (measured.rate.seeds_needed(), measured.rate.first_failing_seed) else {
         let evidence = keep::describe_rate(&measured.rate);
         return refuse(keeping, &format!("the best one has {description}, and {evidence}"), out);

@@ -1,7 +1,8 @@
 //! `lesson`: explains a Raft situation with a real run, or lists the lessons.
 //!
 //! A lesson follows its run in *beats*: each one has a sentence and a figure of the cluster. Some lessons need the
-//! *broken nodes*, which are copies of the built-in node with one deliberate bug. `homework` serves `--check`.
+//! *broken nodes*, which are copies of the built-in node with one deliberate bug. The module `homework` implements
+//! `--check`.
 
 mod homework;
 
@@ -122,6 +123,8 @@ mod tests {
 
     #[test]
     fn a_reader_answers_before_the_next_beat() {
+        // The right answer in this lesson is b. "perhaps" is not valid, so the question is repeated. "Only S1
+        // has x=2" is a text that follows the question.
         let text = printed_lesson(Some("perhaps\n B \n"));
         let (asked, rest) = text.split_once("Only S1 has x=2").unwrap();
         assert_eq!(asked.matches("Your answer (a, b, or only Enter): ").count(), 2, "one answer was none");

@@ -90,7 +90,7 @@ pub(crate) fn run(
 fn note_different_flags(incomplete: &About, earlier: &[Summary], err: &mut dyn Write) -> Result<(), Error> {
     const ANY_SEED: u64 = 0;
 
-    // The values of a comparison differ in a flag on purpose.
+    // The searches of `--compare` differ in a flag on purpose, so match only those with the same compared value.
     let is_same_value = |other: &About| other.name == incomplete.name && other.compared == incomplete.compared;
     let is_namesake = |other: &&Summary| is_same_value(&other.about) && other.stopped == Some(Stop::Incomplete);
     if let Some(namesake) = earlier.iter().find(is_namesake)

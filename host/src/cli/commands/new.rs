@@ -18,8 +18,8 @@ use std::fs;
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
-/// The files of the crate, with `NAME` for its name. The template has no `Cargo.toml` or `.gitignore`, which cargo and
-/// git would obey.
+/// The files of the crate, with `NAME` for its name. The template's folder has no files named `Cargo.toml` or
+/// `.gitignore`, because cargo and git would obey them in this repository.
 const CRATE_FILES: [(&str, &str); 8] = [
     ("Cargo.toml", include_str!("../../../template/manifest.toml")),
     (".gitignore", "/target\n"),

@@ -96,7 +96,7 @@ fn replay_run_file(
     };
     let engine = nodes.engine()?;
 
-    // A header has the hashes of the nodes' code, so other code needs another one.
+    // A header has the hashes of the nodes' code, so `--current` needs a new header.
     let header = if args.current { &nodes.header(recorded_header.plan.clone()) } else { recorded_header };
     let mut watch = Watch::new(&nodes, header, output, environment, out);
     watch.print_title()?;
@@ -111,7 +111,8 @@ fn replay_run_file(
 
     let wants_accounts = output.has_account() || args.bug_report.report.is_some();
     let accounts = match wants_accounts.then(|| explain(path, file, &mode, &report, &nodes, environment)) {
-        // A signal can abort a program in the middle of its turn. That costs the accounts, but not the verdict.
+        // A signal can abort a program in the middle of its turn. The accounts are then dropped, but the verdict is
+        // still printed.
         Some(result) if !ENDS_SEEDS.load(Ordering::Relaxed) => result?,
         _ => Vec::new(),
     };

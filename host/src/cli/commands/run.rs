@@ -112,7 +112,7 @@ pub(crate) fn run(
     Ok(exit_code::of_conclusion(conclusion))
 }
 
-/// Ends the short text with the verdict and the next commands.
+/// Ends the short text, the default output, with the verdict and the next commands.
 ///
 /// In any format, it remembers a failure for a bare `show`, `shrink` or `replay`.
 fn conclude(
@@ -139,7 +139,7 @@ fn conclude(
         let last_failure = LastFailure { kept_file: built.kept_file(), ..last_failure };
         last_failure::remember(&last_failure, environment, &mut output_if(is_brief, out))?;
 
-        // A link brings its own code, so no edit changes its run.
+        // Keep the events, to compare them after an edit. A link brings its own code, so no edit changes its run.
         if args.link.is_none() {
             out.flush()?;
             last_events::keep(&built.nodes, report.header, failure, environment);

@@ -10,6 +10,8 @@
 //! | `request` | the flags of the search, and their checks |
 //! | `finished`, `shrink` | the last step |
 //! | `comparison` | `--compare`: one search for each value of a setting |
+//!
+//! A *ledger* is a file with the result of each seed. A *pack* is the file that `--pack` writes.
 
 mod comparison;
 mod finished;
@@ -42,7 +44,8 @@ use std::io::Write;
 use std::ops::Range;
 use std::path::Path;
 
-/// The seeds that stand for the usual one until the build has revealed it.
+/// Without `--seeds`, a cluster runs its default seed, which is known only after the build. This range stands in for it
+/// until then.
 const PLACEHOLDER_SEEDS: Range<u64> = 0..1;
 
 /// Checks the flags, builds the cluster, and then packs or searches it. Returns the exit code.
@@ -151,7 +154,7 @@ fn search(
     let summaries = std::slice::from_ref(&summary);
     let junit_result = junit::write(&execution.reports, &about.tool, summaries);
 
-    // Only a hunt reports in full on the seeds before one that could not run.
+    // If a seed could not run, `hunt` still reports in full on the earlier seeds. `cluster` prints only a summary.
     let is_aborted = matches!(search_result, Err(Error::Aborted(_)));
     if is_aborted && request.tool != Tool::Hunt {
         search::print_summary(printer, &summary, out)?;
@@ -169,7 +172,8 @@ fn search(
     Ok(conclusion::exit_code(summaries))
 }
 
-/// Runs and prints the seed, if there is only one, and the output shows a run. A hunt shows only its events.
+/// Runs and prints the seed, if there is only one. `cluster` does so in text output, and `hunt` only if the user asks
+/// for events.
 fn run_single_seed(
     request: &ClusterSearch<'_>,
     built: &Built,

@@ -1,7 +1,7 @@
 //! `serve`: finds or builds the page, adds the user's run or lesson, and starts the web server of `cli/serve.rs`.
 //!
-//! The page runs *guests*, the Raft nodes written for raftbox, by itself. It cannot run ordinary *programs*, so `live`
-//! runs those for it.
+//! The *page* is raftbox's web application. It runs *guests*, the Raft nodes written for raftbox, by itself. It cannot
+//! run ordinary *programs*, so `live` runs those for it. A *plan* is a scenario with a seed.
 
 mod live;
 

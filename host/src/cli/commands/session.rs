@@ -183,7 +183,8 @@ impl<'a> Session<'a> {
         searchable.about.next = program.next;
         searchable.about.invocation = program.invocation;
 
-        // The search takes over the outcome of a seed that has run ahead, unless a signal has cut that run short.
+        // A single seed runs before the search, to print its output live. The search reuses its outcome, unless a
+        // signal has cut that run short.
         if let Some(seed) = self.seed_to_run_ahead() {
             let outcome = run_with_live_output(runner, seed, &observe, out)?;
             let is_cut_short = ENDS_SEEDS.load(Ordering::Relaxed);
@@ -197,7 +198,7 @@ impl<'a> Session<'a> {
         if let Err(Error::Aborted(abort)) = search_result {
             return Err(abort.into());
         }
-        // The runs that explain a failure do not count.
+        // Add the coverage now, so that the later runs that explain a failure do not count.
         if let Some(counter) = counter {
             self.coverage.add(counter);
         }
@@ -390,7 +391,8 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Prevents a pass if this command runs a kept file, and only other tests than the kept one have run.
+    /// Prevents a pass if this command runs a *kept file*, a regression test from `raftbox keep`, but the test that the
+    /// file names has not run.
     fn require_kept_test(&mut self, out: &mut dyn Write) -> Result<(), Error> {
         let Some(test) = &self.options.execution.reports.batch.kept_property else { return Ok(()) };
         let has_run = |summary: &Summary| summary.scope().items(Topic::TestName).any(|(name, _)| name == test);
@@ -468,11 +470,11 @@ fn run_with_live_output(
     Ok(runner.run_with_live_output(seed, print, observe)?)
 }
 
-/// Finds and prints the failures that need a late thread or a choice of `--vary`.
+/// Finds and prints the failures that happen only if a thread is delayed, or with an unusual choice of `--vary`.
 ///
 /// An example is a test that relies on a short sleep.
 fn explain_schedules(runner: &Runner, summary: &Summary, out: &mut dyn Write) -> Result<(), Error> {
-    /// Each cause needs further runs.
+    /// The most causes (groups of similar failures) to examine, because each needs further runs.
     const CAUSES_MAX: usize = 20;
 
     let causes =

@@ -1,7 +1,7 @@
 //! `show`: draws the last failure in this folder, and opens it in a browser.
 //!
-//! It writes the page if this raftbox has one. Otherwise it writes only the picture, because the page takes minutes to
-//! build.
+//! It writes an HTML file with raftbox's web application (the *page*), if that is installed or built. Otherwise it
+//! writes only an SVG picture, because the page takes minutes to build.
 //!
 //! The *account* of a failure lists the few events that led to it. A *lab* is a student's Raft from a course. A *walk*
 //! is a run of random large steps, and a [`Header`] has all that determines a run.
@@ -167,6 +167,7 @@ fn explain(
 /// Opens a file in the user's browser. Returns whether that has worked.
 fn open(file: &Path, environment: &Environment) -> bool {
     let chosen = std::env::var_os("BROWSER").filter(|name| !name.is_empty());
+    // Without a width, the output is no terminal. Then only an explicit `BROWSER` is started.
     if chosen.is_none() && environment.width.is_none() {
         return false;
     }

@@ -39,7 +39,8 @@ struct Original<'a> {
     error_if_passing: &'a str,
 }
 
-/// Shrinks a run file, or the last failure. A test shrinks by its own command, which gets the `flags`.
+/// Shrinks a run file, or the last failure. A Go or Rust test is shrunk by running its command again, with `--shrink`
+/// and the `flags`.
 pub(crate) fn run(
     args: &Args,
     flags: &Words,

@@ -42,10 +42,11 @@ use std::ops::Range;
 use std::path::PathBuf;
 use target::Target;
 
-/// The number of fresh seeds, if no flag and no project gives one.
+/// The number of seeds for `--fresh-seeds`, if no flag and no project gives one.
 const USUAL_SEED_COUNT: u64 = 100;
 
-/// Fresh seeds begin at a multiple of this, so that their numbers stay readable. There are as many such starts.
+/// Fresh seeds begin at a multiple of this, so that their numbers stay readable. The multiplier is random, and below
+/// this number too.
 const FRESH_SEED_BLOCK: u64 = 1_000_000;
 
 /// Runs the commands of one `raftbox test`, and sums up their exit codes.
@@ -58,7 +59,7 @@ struct Runner<'a, 'b> {
     err: &'a mut dyn Write,
 }
 
-/// Runs the command, and returns its exit code. `words` lacks the verb.
+/// Runs the command, and returns its exit code. `words` is the command line without the word `test`.
 pub(crate) fn run(
     words: Words,
     dispatcher: &dyn Dispatch,
@@ -154,9 +155,9 @@ fn move_seeds(search: &mut Words, first_seed: u64) -> Result<(), Error> {
     Ok(())
 }
 
-/// Whether the flags ask for a search, before which kept files run. One seed, a pack and a comparison are none.
+/// Whether the kept files should run before the search. They do not run with a single seed, `--pack` or `--compare`.
 ///
-/// Of several shards, only the first one runs them.
+/// If several machines divide the seeds into *shards*, only the first shard runs the kept files.
 fn wants_kept_files(flags: &Words) -> Result<bool, Error> {
     let mut flags = flags.clone();
     let has_single_seed = take_seeds(&mut flags)?.is_some_and(|seeds| seeds.end - seeds.start == 1);
@@ -226,7 +227,7 @@ impl Runner<'_, '_> {
 
         for target in targets {
             for search in &target.searches {
-                // `test` of a single program is the user's own command.
+                // For a single program, the search is the `test` command that the user has typed, so it is not printed.
                 let is_worth_printing = !search.has_verb("test") || targets.len() > 1;
                 if self.is_interrupted()
                     || self.run_command(search.clone(), None, is_worth_printing)? != exit_code::SUCCESS
@@ -239,7 +240,7 @@ impl Runner<'_, '_> {
     }
 
     fn run_command(&mut self, mut words: Words, kept_file: Option<&KeptFile>, is_printed: bool) -> Result<u8, Error> {
-        // The files of the first failure must stay.
+        // After a failure, drop the flags that would overwrite its files.
         if self.exit_code == exit_code::FAILURE {
             words.take_flags(&RUN_FILE_FLAGS);
             words.take_flags(&["--svg", "--harm"]);
@@ -256,7 +257,7 @@ impl Runner<'_, '_> {
             annotation::print_no_result(&words.to_string(), kept_file.map(|file| file.path.as_path()), self.err)?;
         }
 
-        // The codes are ordered from the worst to the mildest, except for that of a pass.
+        // Keep the worst exit code. Apart from 0, which is a pass, a lower code is worse.
         if self.exit_code == exit_code::SUCCESS || (exit_code::FAILURE..self.exit_code).contains(&exit_code) {
             self.exit_code = exit_code;
         }

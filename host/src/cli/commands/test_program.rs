@@ -1,6 +1,6 @@
 //! `test PROGRAM`: runs a WASI command, or a pack of built tests, under one seed or many.
 //!
-//! A [`Session`] runs the seeds, as it does for `go test` and `cargo test`.
+//! A *pack* is the file that `--pack` writes. A [`Session`] runs the seeds, as it does for `go test` and `cargo test`.
 
 use super::session::Session;
 use crate::Error;

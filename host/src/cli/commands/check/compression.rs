@@ -54,6 +54,7 @@ mod tests {
 
     #[test]
     fn gzip_is_read_completely_or_refused() {
+        // Two gzip members in one file, which unpack to 7 bytes.
         let joined = [pack(b"one "), pack(b"two")].concat();
         assert_eq!(unpack(joined.clone(), Size(7)).unwrap(), b"one two");
         assert_eq!(unpack(b"plain".into(), Size(1)).unwrap(), b"plain");

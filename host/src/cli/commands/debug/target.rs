@@ -29,7 +29,7 @@ struct Found<'a> {
     target: Target<'a>,
     /// Its name and its result.
     title: String,
-    /// The words for a change of the sources since the run, if there is one.
+    /// The note for the user if the sources have changed since the run.
     change: Option<&'static str>,
 }
 
@@ -81,7 +81,7 @@ fn find<'a>(choice: &RunChoice, environment: &'a Environment, err: &mut dyn Writ
     }
 }
 
-/// Returns the run of a command for one seed of a cluster.
+/// Returns the run of one seed of a cluster. `words` is the command line that runs it.
 fn find_in_cluster<'a>(
     choice: &RunChoice,
     words: &Words,
@@ -89,7 +89,7 @@ fn find_in_cluster<'a>(
     environment: &'a Environment,
     err: &mut dyn Write,
 ) -> Result<Found<'a>, Error> {
-    // The search has printed the warnings of the last failure's build.
+    // The search that found the last failure has already printed the warnings of this build.
     let warnings: &mut dyn Write = if failure.is_some() { &mut io::sink() } else { err };
     let (built, mut header) = build_cluster(words, environment, warnings)?
         .ok_or_else(|| wrong(format!("the debugger cannot repeat `{words}`")))?;

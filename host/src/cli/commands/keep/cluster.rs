@@ -61,7 +61,7 @@ fn draft_large_steps(
     path: &Path,
     err: &mut dyn Write,
 ) -> Result<Option<Ending>, Error> {
-    // The steps would name the modules of the scenario by paths that do not hold in the kept file.
+    // The shrunk scenario would name its modules by paths that are wrong from the folder of the kept file.
     if built.scenario.modules().next().is_some() {
         return Ok(None);
     }
@@ -101,7 +101,7 @@ fn shrink(keeping: &Keeping<'_>, built: &Built, header: &Header, err: &mut dyn W
     )
 }
 
-/// Checks that a written file fails in a seed that has failed in its measurement.
+/// Checks that the written file fails with `seed`, which has failed while the search measured the failure rate.
 pub(crate) fn check_file(keeping: &Keeping<'_>, path: &Path, seed: u64) -> Result<(), Error> {
     let is_file = true;
     let recipe = Recipe::read(&path.to_string_lossy(), is_file, &Changes::default())?;
@@ -128,7 +128,7 @@ fn project_folder(built: &Built) -> &Path {
         _ if built.scenario.has_programs() => folder_of(Path::new(&built.name)),
         Some(guest) if guest.is_dir() => guest,
         Some(guest) if is_script(guest) => folder_of(guest),
-        // A module mostly lies in a folder of builds, which no repository has.
+        // A module is usually in a build folder, which is not under version control.
         _ => Path::new("."),
     }
 }

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 /// The default of `--runs` for servers, whose seeds take seconds.
 pub(crate) const RUNS_OF_SERVERS: u64 = 300;
 
-/// The same for guests and tests.
+/// The default of `--runs` for tests, and for Raft nodes written for raftbox.
 pub(crate) const RUNS_OF_OTHERS: u64 = 3_000;
 
 /// A failure that is being kept.
@@ -31,12 +31,13 @@ pub(crate) struct Keeping<'a> {
 /// The best file that the search has found.
 pub(crate) struct Draft {
     pub(crate) path: PathBuf,
-    /// The scenario above `[kept]`, or nothing.
+    /// The text of the scenario that precedes the table `[kept]`. It is empty if the file has none of its own.
     pub(crate) own_scenario: String,
-    /// Its table, without the property and the seeds.
+    /// The table `[kept]`, still without the property and the seeds.
     pub(crate) kept: Kept,
-    /// Its situation or schedule, in words.
+    /// A description of the faults or the schedule with which it fails.
     pub(crate) description: String,
+    /// How often it has failed.
     pub(crate) measured: Measured<()>,
 }
 

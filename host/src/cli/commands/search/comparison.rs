@@ -81,7 +81,8 @@ pub(crate) fn run(
     Ok(if exit_code == exit_code::SUCCESS && !is_complete { exit_code::NO_RESULT } else { exit_code })
 }
 
-/// Builds one cluster for each value. A mistake in the last value must not wait for the searches of the others.
+/// Builds one cluster for each value. All are built before the first search, so that a mistake in the last value is
+/// reported at once.
 fn build_clusters(
     comparison: &Comparison,
     request: &ClusterSearch<'_>,

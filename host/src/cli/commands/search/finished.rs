@@ -5,6 +5,8 @@
 //!
 //! A *walk* is a run of random large steps, as in `hunt deep`. One failing walk is shrunk without being asked for,
 //! and its steps replace the accounts. A *ledger* is a file with the result of each seed, also of earlier searches.
+//!
+//! The *short text* is the default output, as opposed to `--verbose` and JSON.
 
 use super::request::ClusterSearch;
 use super::shrink;
@@ -44,12 +46,13 @@ pub(crate) struct FinishedSearch<'a> {
     pub(crate) printed_run: Option<PrintedRun>,
     /// Whether a seed could not run. The failures before it then get no accounts, and are not shrunk.
     pub(crate) is_aborted: bool,
-    /// For `--cover`: its file, and the nodes that have counted.
+    /// For `--cover`: the file to write, and the build of the nodes that has counted the executed lines.
     pub(crate) cover: Option<&'a (CoverFile, CountedCluster)>,
 }
 
 impl FinishedSearch<'_> {
-    /// Prints the results, and writes the files. The steps that may fail alone add to `deferred_results`.
+    /// Prints the results, and writes the files. A step whose failure must not stop the others adds its result to
+    /// `deferred_results`.
     pub(crate) fn report(
         &self,
         output_files: &OutputFiles<'_>,
@@ -129,7 +132,7 @@ impl FinishedSearch<'_> {
 
     /// Returns the walk that is shrunk without being asked for.
     fn walk_to_shrink(&self) -> Option<FailingWalk<'_>> {
-        // The short text has each cause once, and `--likelihood` needs its account in place of its steps.
+        // The short text shows either the account of a cause or its shrunk steps, and `--likelihood` needs the account.
         let needs_account = self.request.questions.likelihood && self.request.is_brief();
         if self.is_aborted || needs_account || self.request.shrink.is_some() || interrupts::received().is_some() {
             return None;
@@ -215,8 +218,8 @@ impl FinishedSearch<'_> {
         }
         let cause_count = accounts.len();
 
-        // The page has the first failing seed, which need not be the shortest run of its cause. So that seed can need
-        // one more account, which the report leaves out. A walk's page has the shrunk run.
+        // The page of `--html` has the first failing seed, which need not be the shortest run of its cause. So that
+        // seed can need one more account, which the report leaves out. A walk's page has the shrunk run.
         if let Some(seed) = summary.first()
             && let Some(failures) = summary.failures.get(&seed)
             && request.paths.html.is_some()

@@ -22,7 +22,7 @@ use std::path::Path;
 /// The place for the shrunk runs of a search.
 #[derive(Clone, Copy)]
 pub(crate) enum Destination<'a> {
-    /// The output gets one for each violated property.
+    /// The output gets one shrunk run for each violated property.
     Output,
     /// This file gets the first failing run.
     File(&'a Path),
@@ -30,7 +30,7 @@ pub(crate) enum Destination<'a> {
 
 /// A search as the user has asked for it.
 pub(crate) struct ClusterSearch<'a> {
-    /// `hunt` prints a title, the failures and the totals. `cluster` ends with the last line of `go test`.
+    /// `hunt` prints a title, the failures and the totals. `cluster` ends with a status line like that of `go test`.
     pub(crate) tool: Tool,
     /// The options for a single seed that is printed as by `run`.
     pub(crate) single_run_output: OutputOptions,
@@ -92,7 +92,7 @@ impl ClusterSearch<'_> {
         built.check_settings(self.seed_range(built).start)
     }
 
-    /// Refuses the flags that need programs, or that need guests with a link.
+    /// Refuses the flags that need programs, and `--share` if no link can describe these guests.
     fn check_flags_for_guests(&self, built: &Built) -> Result<(), Error> {
         if self.harm_file.is_some() {
             return Err(wrong("--harm is for servers; for a Raft guest, `deep` follows a wrong step to its harm"));

@@ -98,6 +98,7 @@ fn shrink_into_file(
             drop(write(better));
         }
     };
+    // The two `None`s choose no particular property and no guest.
     let result = shrinking::shrink_and_save(explainer, &built.header(seed), None, None, save)?;
     let Some(ShrunkRun { shrunk, is_interrupted, seed_account: shrunk_account, .. }) = result else {
         match interrupts::received() {

@@ -1,7 +1,9 @@
-//! Runs a cluster of programs for the page. The run starts again from the beginning whenever the user adds a step, such
-//! as a crash.
+//! Runs a cluster of ordinary servers (*programs*) for raftbox's web page. The run starts again from the beginning
+//! whenever the user adds a step, such as a crash.
 //!
 //! A waiting program has a native stack, which raftbox cannot save. So a run cannot resume from a checkpoint.
+//!
+//! A *plan* is a scenario with a seed and the user's steps.
 
 use crate::Error;
 use crate::cluster::Nodes;
@@ -18,7 +20,7 @@ pub(crate) struct Live {
     /// The header of its first run.
     pub(crate) header: Header,
     pub(crate) nodes: Nodes,
-    /// The last runs, each with its plan.
+    /// The last runs, each as its plan and the bytes of its run file.
     runs: Mutex<Vec<(Plan, Vec<u8>)>>,
 }
 
@@ -38,7 +40,7 @@ impl Live {
         }
         let run = self.nodes.record(&self.nodes.header(plan.clone()), Keep::All)?.write();
         if runs.len() == RUNS_KEPT {
-            // The first one is the run that the page opens with.
+            // Keep index 0: it is the run that the page opens with.
             runs.remove(1);
         }
         runs.push((plan, run.clone()));

@@ -67,7 +67,7 @@ pub(crate) fn write(
     environment: &Environment,
     err: &mut dyn Write,
 ) -> Result<(), Error> {
-    // For a pull request, GitHub tests a merge that no branch has.
+    // Name the exact commit: for a pull request, GitHub tests a merge commit that is on no branch.
     let commit = match COMMIT_VARIABLES.iter().find_map(std::env::var_os) {
         Some(hash) => format!("commit {}", printable(&hash.to_string_lossy())),
         None => "the same commit".into(),
@@ -92,7 +92,8 @@ pub(crate) fn write(
         }
     }
 
-    // Drawing a test has run it again, and has replaced its record by one without the kept file.
+    // Drawing a test has run it again. That has replaced the record of the last failure by one without the kept file,
+    // so restore it.
     if matches!(failure.kind, FailureKind::Test | FailureKind::Lab) {
         last_failure::remember(failure, environment, &mut io::sink())?;
     }

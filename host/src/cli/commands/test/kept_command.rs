@@ -26,7 +26,8 @@ pub(crate) fn build(file: &KeptFile, flags: &Words) -> Result<Words, Error> {
         Words(vec![verb.into(), file.path.clone().into()])
     };
 
-    // A pass means something only after all its seeds. So no budget ends them, and no scheduler divides them.
+    // A kept file passes only if all its seeds have run. So drop `--budget` and `--shard`, and override the shard that
+    // a job scheduler such as Slurm has assigned.
     let mut flags = flags.clone();
     if !flags.has_seeds() {
         command = command.with(&Words::new(&["--seeds", &format!("0..{}", file.kept.seeds)]));

@@ -41,7 +41,7 @@ impl Target {
             return Ok(vec![Self::find(Path::new("."), flags)?]);
         }
 
-        // A mistake in the last name must not wait for the searches of the others.
+        // Check all names first, so that a mistake in the last one is reported before any search runs.
         let is_missing = |name: &&PathBuf| {
             let name = name.to_string_lossy();
             !is_built_in_name(&name) && !without_variant(&name).exists()

@@ -79,7 +79,8 @@ impl<'a> Grader<'a> {
         Ok(grades)
     }
 
-    /// Returns the verdict of the first plan that fails, or else of the first without a result, whatever the threads.
+    /// Returns the verdict of the first plan that fails, or else of the first without a result. The order of the plans
+    /// decides which is first, so the number of threads does not matter.
     #[allow(clippy::disallowed_methods, reason = "the timeout can only abort a run, never change it")]
     fn run_stage(&self, compiled: &Compiled, guest_sha256: &str, plans: &[Plan]) -> Result<Verdict, Abort> {
         let timeout = self.args.stage_timeout;
@@ -88,7 +89,7 @@ impl<'a> Grader<'a> {
             let engine = Wasmtime::new(compiled).map(Rc::new);
             Box::new(move |header, is_dropped| {
                 judge_until(&engine.clone()?, &header, &|| {
-                    // Nobody reads the result of a dropped run.
+                    // A run is dropped when its result is no longer needed, so nobody sees this message for it.
                     if is_dropped() || started.elapsed() > Duration::from_micros(timeout.0) {
                         return Err(Abort(format!("the stage took more than {timeout}; --stage-timeout allows more")));
                     }
