@@ -58,7 +58,8 @@ pub(crate) fn cached(
     Ok(admission.with_module(bytes))
 }
 
-/// Returns the built-in guest without a check, which saves time at each start. A test does the check.
+/// Returns the built-in guest without a check, which saves time at each start. A test does the check. `arena` is the
+/// memory of a node, in bytes.
 pub(crate) fn built_in(arena: u64) -> Admitted {
     let admission = Admission {
         memory_bytes: arena.next_multiple_of(WASM_PAGE_BYTES),
@@ -108,6 +109,7 @@ mod tests {
         };
         assert_eq!(["a", "a", "b"].map(calls_after), [1, 1, 2]);
 
+        // Damage each file of the cache by cutting it short.
         for entry in fs::read_dir(cache.path()).unwrap() {
             fs::File::options().write(true).open(entry.unwrap().path()).unwrap().set_len(1_000).unwrap();
         }

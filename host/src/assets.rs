@@ -6,8 +6,9 @@
 //!
 //! Both come from the first of these sources that exists:
 //!
-//! 1. An archive that the feature `full` embeds in the command. Its first use unpacks it into the cache.
-//! 2. A *checkout* of raftbox's repository. The command builds them there, after a message, because this takes a while.
+//! 1. An archive that the feature `full` embeds in the `raftbox` executable (the *command*). Its first use unpacks it
+//! into the cache. 2. A *checkout* of raftbox's repository. The command builds them there, after a message, because
+//! this takes a while.
 //!
 //! | file | contents |
 //! |---|---|
@@ -75,7 +76,7 @@ fn page_folder_in(checkout: &Path) -> PathBuf {
     checkout.join("web").join("dist")
 }
 
-/// The build renames a complete folder into place, so one file stands for all.
+/// Checking one file is enough, because the build renames a complete folder into place.
 fn is_page_built(checkout: &Path) -> bool {
     page_folder_in(checkout).join("index.html").exists()
 }

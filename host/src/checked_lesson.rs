@@ -39,7 +39,7 @@ pub(crate) struct Checked {
     /// Its scenarios. The first is the one that it begins with.
     pub(crate) runs: Vec<Run>,
     pub(crate) beats: Beats,
-    /// The reason why a scenario has no run, if this command lacks its broken nodes.
+    /// The reason why a scenario has no run, if this installation lacks its broken nodes.
     pub(crate) missing: Option<Error>,
 }
 
@@ -183,7 +183,8 @@ impl Checked {
 /// The result of one run of a task.
 struct Attempt {
     reaches_goal: bool,
-    /// If the goal is about a value, such as the number of elections, a clause with its final value.
+    /// If the goal is about a value, such as the number of elections, the end of an error message, which gives the
+    /// final value. Otherwise it is empty.
     value_hint: String,
 }
 

@@ -203,8 +203,8 @@ impl Cluster {
         self.with_seed(seed, |built| Ok(built.story(seed)?))
     }
 
-    /// Returns the account of the first violation in a seed, or `None` if there is none. This runs the seed up to three
-    /// times.
+    /// Returns the *account* of the first violation in a seed: the few events that led to it. Returns `None` if there
+    /// is no violation. This runs the seed up to three times.
     pub fn account(&self, seed: u64) -> Result<Option<FailureAccount>, Error> {
         self.with_seed(seed, |built| {
             let outcome = self.judge(seed)?;
@@ -230,6 +230,7 @@ impl Cluster {
 
             // The paths of programs must be relative to the new file.
             shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
+            // `told` formats the shrunk run as a scenario file with this title.
             let text = told(&shrunk, &format!("Shrunk from {}, seed {seed}.", self.name));
             files::write_new("shrink", file, text.as_bytes()).map(|_| Some(text))
         })

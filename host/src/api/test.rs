@@ -48,7 +48,7 @@ struct BuiltBinaries {
     command_after_seed: String,
 }
 
-/// Ignores the single runs of a seed. Only the command needs more than the outcome.
+/// Ignores the single runs of a seed. Only the command line tool needs more than the outcome.
 const IGNORE_RUNS: RunObserver<'static> = &|_, _| ();
 
 impl Test {
@@ -192,7 +192,7 @@ impl Test {
             eprintln!("warning: {warning}");
         }
 
-        // Only runners add to an outcome. So the first one reports the left-out tests of all programs.
+        // An outcome gets its data only from runners. So the first runner reports the left-out tests of all programs.
         let Some(first_runner) = runners.first_mut() else {
             return Err(wrong(format!("{}: there are no tests to run", self.path.display())));
         };

@@ -28,6 +28,7 @@ pub(super) fn built_in() -> Result<Value, Mistake> {
 
 /// Returns the entry of a lesson. `name_in_page` converts the lesson's name for a scenario into that of the page.
 pub(crate) fn lesson_entry(name: &str, lesson: &Lesson, name_in_page: impl Fn(&str) -> String) -> Value {
+    // `sides` has one list of beats, or two: without a rule of Raft, and with it.
     let scenarios: BTreeSet<String> = lesson.sides.iter().flatten().map(|beat| name_in_page(&beat.run)).collect();
     let task = lesson.task.as_ref();
     let goal =

@@ -30,6 +30,7 @@ pub(super) fn film_as_json() -> Result<Vec<u8>> {
     let header = Header::by(plan, vec![sha256(raftbox_guest_bytes::BYTES)]);
     let recording = record(&header).map_err(|abort| Error::msg(abort.to_string()))?;
 
+    // `Detail(0)` shows only the story of the run, and not every event.
     let film = Film::new(&recording, Speed::Detail(0), Vec::new());
     let virtual_start = film.opening().context("nothing is explained in the run that the page opens with")?;
     let playing_start = film.pace.film(virtual_start);
