@@ -35,7 +35,8 @@ pub(crate) fn execute(
     execute_in_batch(words, &Batch::default(), environment, out, err)
 }
 
-/// Runs a command line as a part of `raftbox test`, or alone. Here `test` stands only for the test of a program.
+/// Runs a command line, alone or as one of the commands that `raftbox test` stands for. Here the subcommand `test` runs
+/// a single test program, and is not expanded again.
 fn execute_in_batch(
     words: &Words,
     batch: &Batch,
@@ -58,7 +59,8 @@ fn execute_in_batch(
             Ok(exit_code::SUCCESS)
         }
         Err(error) => {
-            // A bare `replay` passes its flags to the command that it stands for. So only that one can refuse a flag.
+            // `replay` without a file repeats the command of the last failure, and passes its flags to that command. So
+            // a flag that `replay` does not know is not yet an error.
             let has_argument = flags.clone().take_arguments() != Words::default();
             let has_foreign_flag = error.kind() == ErrorKind::UnknownArgument && !has_argument;
             if has_foreign_flag
@@ -148,7 +150,7 @@ fn run_command(
     }
 }
 
-/// Runs `run`, which leaves a range of seeds to `hunt`.
+/// Runs the subcommand `run`. With a range of seeds, it runs `hunt` instead.
 fn run_seeds(
     args: &RunArgs,
     flags: &Words,
@@ -157,7 +159,7 @@ fn run_seeds(
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     if args.seed == Some(Seeds::Many) {
-        // The two commands have different default scenarios.
+        // The two commands have different default scenarios, so `hunt` must be given that of `run` explicitly.
         let names_scenario = flags.0.iter().any(|word| *word == *args.scenario);
         let hunt = if names_scenario { Words::new(&["hunt"]) } else { Words::new(&["hunt", &args.scenario]) };
         return Dispatcher.execute_in_place(&hunt.with(flags), environment, out, err);

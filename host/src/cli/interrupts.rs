@@ -1,4 +1,5 @@
-//! Interrupts. A command that runs many seeds or shrinks a run handles them: it stops, and prints its results.
+//! Handles Ctrl-C and the signal to terminate. A command that runs many seeds or shrinks a run then stops early, and
+//! prints its results so far.
 //!
 //! The first Ctrl-C waits for the running seeds. The second one ends them, and so does a signal to terminate, because a
 //! CI system soon kills the process. A third one ends the process at once.
@@ -100,7 +101,8 @@ pub(crate) fn ends_seeds_at_once() {
 
 /// Turns the errors of runs that a signal has ended into a warning, if the command has found a violation before.
 ///
-/// Files and links need such further runs. Their error would replace the exit code of the violation.
+/// After a violation, raftbox repeats the run to write its files and links. If a signal aborts such a run, that error
+/// would replace the exit code of the violation.
 pub(crate) fn forgive_ended_runs(results: &mut Vec<Result<(), Error>>, conclusion: Conclusion, err: &mut dyn Write) {
     let is_ended_run = |result: &Result<(), Error>| matches!(result, Err(Error::Aborted(_)));
     if conclusion == Conclusion::Failure && ENDS_SEEDS.load(Ordering::Relaxed) && results.iter().any(is_ended_run) {

@@ -3,6 +3,8 @@
 //!
 //! Where a result needs long work, the command calls one printer before that work, and another one after it.
 //!
+//! A *search* runs many seeds of the same code. A *lab* is a student's Raft with the tester of its course.
+//!
 //! | file | prints |
 //! |---|---|
 //! | `brief`, `verbose`, `json` | a run or a search, in the three formats |

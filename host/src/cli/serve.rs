@@ -27,7 +27,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{fmt, fs, thread};
 
-/// The path of the run in the arguments.
+/// The URL path at which the page finds the run that the user has named on the command line.
 const RUN_PATH: &str = "given.run";
 
 /// The path of a run of programs that this server can run again. The page sends its plans there.
@@ -46,7 +46,7 @@ pub struct Site {
     cluster: Option<Cluster>,
     /// The name of the user's lesson.
     pub(crate) lesson: Option<String>,
-    /// The files of a lesson or the explanation of a failure. They hide those of the folder.
+    /// The files of a lesson or the explanation of a failure, by path. They take precedence over those of the folder.
     pub(crate) extra_files: BTreeMap<String, Vec<u8>>,
     /// The environment for running a built-in lesson or an experiment on demand, if the folder lacks its JSON file.
     pub(crate) environment: Option<Environment>,

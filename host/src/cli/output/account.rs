@@ -54,7 +54,7 @@ pub(crate) fn title(seed: u64) -> String {
     format!("Account of seed {seed}")
 }
 
-/// Prints rows of an account, and flushes them. A row has a label, such as a time, a mark and a sentence.
+/// Prints rows of an account, and flushes them. A row is `(label, mark, sentence)`, and its label is often a time.
 pub(crate) fn print_rows(
     rows: Vec<(String, char, String)>,
     environment: &Environment,
@@ -62,7 +62,8 @@ pub(crate) fn print_rows(
 ) -> io::Result<()> {
     for (label, mark, text) in rows {
         let style = match (mark, label.as_str()) {
-            // The wrong step and the broken rule stand out. A row without a label adds to the one above it.
+            // `WRONG` marks the action of a node that broke a rule, and the row "broken" names that rule. Both stand
+            // out. A row without a label continues the one above it.
             (WRONG, _) => BAD,
             (_, "broken") => BOLD,
             (_, "") => FAINT,

@@ -67,14 +67,15 @@ fn file_property(file: &Path) -> String {
     format!("file={}", escape_property(&relative_path(&root, file).to_string_lossy()))
 }
 
-/// Prints an annotation for a command that has no result, at its kept file if it has one.
+/// Prints an annotation for a command that neither passed nor failed. If the command runs a *kept file*, a regression
+/// test from `raftbox keep`, the annotation points to that file.
 pub(crate) fn print_no_result(command: &str, kept_file: Option<&Path>, out: &mut dyn Write) -> io::Result<()> {
     let file = kept_file.map(|file| file_property(file) + ",").unwrap_or_default();
     let message = escape_message(&format!("Something was not tested, and the log says what.\n\n{command}"));
     writeln!(out, "::error {file}title={}::{message}", escape_property("raftbox: no result"))
 }
 
-/// Prints an annotation for each cause of a search. One that is only undecided is a warning.
+/// Prints an annotation for each cause of a search. A violation is an error, and an undecided property is a warning.
 pub(crate) fn print(
     summary: &Summary,
     find_location: &dyn Fn(&Cause) -> Option<Location>,

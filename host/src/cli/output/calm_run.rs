@@ -66,7 +66,7 @@ fn findings(run: &CalmRun) -> Vec<Finding> {
         findings.push((State::Problem, format!("{}: {}", failure.property, failure.what)));
     }
 
-    // The servers' own words mostly say why they form no cluster.
+    // If no leader was seen and no write succeeded, the last line that each server printed usually says why.
     let has_written = run.operations.iter().any(|(name, results)| name != "read" && results.successes > 0);
     if run.leader.is_none() && !has_written {
         let last_line = |server: &Server| {

@@ -1,7 +1,8 @@
-//! Says early in a long search of servers what a seed costs, and how to shorten it.
+//! Prints a note early in a long search over many seeds of a cluster of servers. The note says how much real time one
+//! seed takes, and how to shorten it.
 //!
-//! The figure comes from the first seeds of the search itself. An estimate from a calm run would miss the cost of the
-//! faults, and would delay the search.
+//! The figure comes from the first seeds of the search itself. An estimate from a run without faults would miss the
+//! cost of the faults, and would delay the search.
 
 use crate::cluster::Built;
 use indicatif::HumanDuration;
@@ -17,8 +18,11 @@ const SAMPLE_TIME: Duration = Duration::from_secs(5);
 /// The parts of a seed's cost that are known before the search.
 #[derive(Clone, Copy)]
 pub(crate) struct SeedLength {
+    /// The simulated time with faults.
     fault_window: Span,
+    /// The longest simulated time in which the cluster can then recover.
     settle: Span,
+    /// The name of the servers' setting that decides how long an election takes.
     election_setting: Option<&'static str>,
 }
 
@@ -40,7 +44,7 @@ pub(crate) struct CostNote {
 }
 
 impl SeedLength {
-    /// Returns `None` for guests, whose seeds are cheap.
+    /// Returns `None` for Raft nodes written for raftbox, whose seeds are cheap.
     pub(crate) fn of(built: &Built) -> Option<Self> {
         let Built { scenario, election_setting, .. } = built;
         let length =
@@ -54,7 +58,7 @@ impl CostNote {
         Self { length, has_reported_wait: false, is_done: false }
     }
 
-    /// Returns the text, if it is due.
+    /// Returns the note if it is due. The cost is reported at most once, and so is a long wait for the first seed.
     pub(crate) fn take_due(&mut self, speed: Speed) -> Option<String> {
         let Speed { elapsed, finished_seeds, wanted_seeds, threads, budget } = speed;
         let is_new_wait = finished_seeds == 0 && elapsed >= SHORT_SEARCH && !self.has_reported_wait;
@@ -69,6 +73,7 @@ impl CostNote {
         }
         self.is_done = true;
 
+        // Extrapolate the wall time of any number of seeds from the finished ones.
         let time_for = |seeds: u64| {
             let micros = elapsed.as_micros() * u128::from(seeds) / u128::from(finished_seeds);
             Duration::from_micros(micros.try_into().unwrap_or(u64::MAX))
@@ -78,6 +83,7 @@ impl CostNote {
             return None;
         }
 
+        // The threads run side by side, so one seed on each of them takes as long as one seed on one core.
         let seed_cost = seconds(time_for(threads.min(wanted_seeds)).as_micros().try_into().unwrap_or(u64::MAX));
         let forecast = match budget.filter(|budget| *budget < total) {
             Some(budget) => {

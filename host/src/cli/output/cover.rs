@@ -67,7 +67,7 @@ impl CoverFile {
     }
 }
 
-/// Prints the totals, and the functions that never ran. A cluster has a `scenario`.
+/// Prints the totals, and the functions that never ran. `scenario` is `None` for tests, which get no hints.
 pub(crate) fn print(
     coverage: &Coverage,
     scenario: Option<&Scenario>,

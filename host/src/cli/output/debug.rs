@@ -17,9 +17,10 @@ use std::io::{self, Write};
 /// The most characters of a variable in a stack, unless the terminal has a width or the user wants all.
 const VARIABLE_CHARS_MAX: usize = 160;
 
-/// The most frames that list their variables, and the most groups of other tasks, without `--verbose`.
+/// The most frames that list their variables, without `--verbose`.
 const DETAILED_FRAMES_MAX: usize = 4;
 
+/// The most groups of other tasks that are listed, without `--verbose`.
 const TASK_GROUPS_MAX: usize = 12;
 
 /// The most callers behind the line of a change.
@@ -28,7 +29,7 @@ const CALLERS_MAX: usize = 3;
 pub(crate) struct Printer {
     pub(crate) width: Option<usize>,
     pub(crate) is_verbose: bool,
-    /// The words before a further question, with a space at the end. A prompt needs none.
+    /// The start of each suggested follow-up command, with a space at the end. It is empty at an interactive prompt.
     pub(crate) command: String,
 }
 

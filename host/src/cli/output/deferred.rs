@@ -23,7 +23,7 @@ impl<'a> DeferredErrors<'a> {
         self.error.is_some()
     }
 
-    /// Returns the first error. A reader that closes the pipe causes none.
+    /// Flushes, and returns the first error. A closed pipe does not count as one.
     pub(crate) fn finish(&mut self) -> Result<(), Error> {
         drop(self.flush());
         let error = self.error.take().filter(|error| error.kind() != ErrorKind::BrokenPipe);
@@ -65,7 +65,7 @@ pub(crate) fn output_if(condition: bool, out: &mut dyn Write) -> Box<dyn Write +
 mod tests {
     use super::*;
 
-    /// Accepts this many bytes, and then fails in this way.
+    /// A writer that accepts as many bytes as its first field says, and then fails with the error in its second field.
     struct Pipe(usize, ErrorKind);
 
     impl Write for Pipe {

@@ -18,6 +18,7 @@ pub(crate) fn print(
     environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
+    // A run file can omit the nodes' outputs (effects). The difference is then known only within a block of events.
     let Some(lines) = &difference.line_in_each_run else {
         let block =
             format!("events {} to {}", difference.event, difference.event.get() + difference.candidate_count - 1);

@@ -6,7 +6,8 @@
 //! reproduce   raftbox run chaos --seed 7           with --verbose
 //! ```
 //!
-//! A *challenge* is a task in the page, and a student's link can solve it.
+//! A *link* is a short text from which a run can be repeated. A *challenge* is a task for students in raftbox's web
+//! page, and they submit their solution as a link.
 
 use super::difference::{self, NO_DIFFERENCE};
 use super::paint::{BAD, FAINT, GOOD, format_thousands};
@@ -32,7 +33,7 @@ pub(crate) struct Footer<'a> {
     pub(crate) report: &'a Report<'a>,
     /// The result of `--link`.
     pub(crate) opened_link: Option<OpenedLink>,
-    /// The result of `--current`, if the runs differ.
+    /// With `--current`, the first event in which the link's own node and the current node differ, if they do.
     pub(crate) difference: Option<FirstDifference>,
     /// The result of `--share`.
     pub(crate) new_link: Option<String>,
@@ -115,7 +116,7 @@ impl Footer<'_> {
             return json::print_run(report, &run, out);
         }
 
-        // A run of programs also has the keys of a search with one seed.
+        // For compatibility with release 0.1.2, a run of ordinary servers also has the JSON keys of a one-seed search.
         let summary = Summary::from_failures(built.about(Tool::Hunt), 1, [(seed, report.failures())]);
         let mut run = serde_json::json!(run);
         compat::v0_1_2::add_search_keys(

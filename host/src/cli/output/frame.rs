@@ -16,14 +16,15 @@ use raftbox_event::printable;
 use std::io::{self, Write};
 use std::ops::Range;
 
-/// The commands at the end of the tour.
+/// The commands that a bare `raftbox` suggests after its demonstration run, each with its purpose.
 pub(crate) const AFTER_TOUR: [(&str, &str); 3] = [
     ("raftbox new my-raft", "creates a Raft node to test and to break"),
     ("raftbox serve", "shows a cluster in your browser"),
     ("raftbox --help", "lists the commands and the guides"),
 ];
 
-/// Prints a command that the user's own one stands for. The line goes to `err`, because `out` can be JSON.
+/// Prints a command that raftbox runs on behalf of the user's command. The line goes to `err`, because `out` can be
+/// JSON.
 pub(crate) fn print_command(words: &Words, out: &mut dyn Write, err: &mut dyn Write) -> io::Result<()> {
     out.flush()?;
     writeln!(err, "{FAINT}running{FAINT:#} {words}")
@@ -53,7 +54,7 @@ pub(crate) fn print_next(commands: &[(&str, &str)], out: &mut dyn Write) -> io::
     Ok(())
 }
 
-/// Prints the commands that take a failure which raftbox has stored.
+/// Prints the commands that can continue with the last failure, which raftbox has stored.
 pub(crate) fn print_next_after_failure(failure: &LastFailure, out: &mut dyn Write) -> io::Result<()> {
     if failure.kind == FailureKind::Unexplained {
         return print_next(&[("raftbox replay --verbose", "prints the whole run")], out);

@@ -40,7 +40,7 @@ pub(crate) fn hint_if_no_notes(summary: &Summary) -> Option<String> {
 
 /// Returns the hint for nodes that do not write all notes: which one to write next, and for which properties.
 ///
-/// `unjudged` is the number of properties that wait for notes; `None` if it is unknown.
+/// `unjudged` is the number of properties that cannot be judged without the missing notes; `None` if it is unknown.
 pub(crate) fn missing_note_hint(lacking: &[Need], unjudged: Option<usize>) -> Option<String> {
     let Need { note, properties, .. } = lacking.first()?;
     let waiting = match unjudged {

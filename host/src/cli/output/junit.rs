@@ -27,8 +27,8 @@ pub(crate) fn check_file(reports: &ReportOptions) -> Result<(), Error> {
     Ok(())
 }
 
-/// Writes the JUnit report of some searches, if the user wants one. In `raftbox test`, it also has the earlier
-/// commands.
+/// Writes the JUnit report of some searches, if the user wants one. `raftbox test` can run several commands, and the
+/// report then includes the earlier commands.
 pub(crate) fn write(reports: &ReportOptions, tool_name: &str, summaries: &[Summary]) -> Result<(), Error> {
     write_with_accounts(reports, tool_name, summaries, &[])
 }

@@ -1,7 +1,8 @@
 //! Prints the result of `raftbox keep`, which writes a *kept file*: a regression test that survives edits.
 //!
-//! Such a file fixes no single run. It has the *situation* of a cluster, or the *schedule* of a test, in which many
-//! seeds fail. The measured rate of those failures decides how many seeds the file must run.
+//! Such a file does not record a single run. It records conditions under which many seeds fail: the *situation* of a
+//! cluster (its faults and settings), or the *schedule* of a test (the way in which its threads interleave). The
+//! measured rate of those failures decides how many seeds the file must run.
 
 use super::frame::print_next;
 use super::paint::{DOUBT, format_seed_count, print_marked, print_row};

@@ -51,7 +51,7 @@ pub(crate) fn text(story: &[StoryStep], thread_word: &str) -> String {
     text
 }
 
-/// A step with its height in the picture.
+/// A step with its vertical position in the picture.
 struct Row<'a> {
     step: &'a StoryStep,
     y: usize,

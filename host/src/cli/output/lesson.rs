@@ -17,7 +17,7 @@ use raftbox_scenario::teaching::{About, LESSONS, Lesson, OPTIONS_MAX};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, Write};
 
-/// The text of a beat that could not run.
+/// The text of a beat that could not run, because it needs *broken nodes*: Raft nodes with a deliberate bug.
 const NEEDS_BROKEN_NODES: &str = "This needs the broken nodes, which a full installation has.";
 
 /// The letters for the options of a question.
@@ -121,6 +121,7 @@ impl LessonPrinter<'_> {
                 Some(tag) => self.print_paragraph(&number, &format!("({tag}) {say}"))?,
                 None => self.print_paragraph(&number, say)?,
             }
+            // If this beat answers a question that was printed earlier, reveal the answer.
             if let Some((question_index, right_option)) = *answers
                 && question_index >= first_index
             {
@@ -199,7 +200,7 @@ impl LessonPrinter<'_> {
         Ok(())
     }
 
-    /// Prints the task for the page, and the next lesson.
+    /// Prints the task that the student can try in raftbox's web page, and the next lesson.
     fn print_next_steps(&mut self, argument: &str, Checked { name, lesson, .. }: &Checked) -> io::Result<()> {
         self.print_heading("Try it yourself")?;
         if let Some(task) = &lesson.task {

@@ -1,7 +1,8 @@
 //! Prints and saves the measurements of searches: `--measure`, `--data` and `--plot`.
 //!
-//! A *series* has the measurements of one search. A single one gets a row for each quantity. Several get a row each,
-//! with the details of one quantity, and then the medians of the others.
+//! A *search* runs many seeds of the same code, and a *series* has its measurements. For a single series, the table has
+//! a row for each quantity. For several, a first table has a row for each series, with the statistics of one chosen
+//! quantity. A second table has the medians of the other quantities.
 //!
 //! A *quantity* is one measured value of each run, such as its time without a leader.
 
@@ -204,7 +205,7 @@ fn print_table(rows: &[Vec<String>], out: &mut dyn Write) -> io::Result<()> {
     Ok(())
 }
 
-/// Accounts for each run that is not an ordinary number in the table.
+/// Returns remarks on the runs that the table leaves out, or whose values could mislead.
 fn remarks(summaries: &[Summary], all_series: &[Series]) -> Vec<String> {
     let mut remarks = Vec::new();
     for (summary, series) in summaries.iter().zip(all_series) {
@@ -220,8 +221,8 @@ fn remarks(summaries: &[Summary], all_series: &[Series]) -> Vec<String> {
             ));
         }
 
-        // Such a run has measured something else than the scenario's author meant. The verdict names a step that never
-        // works.
+        // If a step of the scenario had no effect, the run has not measured what its author meant. A step that never
+        // has an effect needs no remark here, because the verdict names it.
         if let Some((step, (count, _))) = summary.tally.ignored.iter().find(|(_, (count, _))| *count < summary.seeds) {
             remarks.push(format!("{prefix}step {step} had no effect in {count} of {} runs", summary.seeds));
         }

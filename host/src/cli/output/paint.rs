@@ -22,7 +22,7 @@ pub(crate) const DOUBT: Style = foreground(AnsiColor::Yellow);
 
 pub(crate) const ERROR: Style = foreground(AnsiColor::Red).bold();
 
-/// The colours of Raft's terms, which repeat, as on the page. None of them is the colour for good or bad.
+/// The colours of Raft's terms, which repeat, as in raftbox's web page. None of them is the colour for good or bad.
 const TERMS: [AnsiColor; 6] = [
     AnsiColor::Cyan,
     AnsiColor::Yellow,

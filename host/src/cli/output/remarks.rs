@@ -1,4 +1,5 @@
-//! Prints the lines below the verdicts of a run, in both texts: its expectations, and the errors that its nodes logged.
+//! Prints the lines below the verdicts of a run, with and without `--verbose`: its expectations, and the errors that
+//! its nodes logged.
 //!
 //! A scenario can *expect* a result, such as a certain leader. A *remark* says why one of its steps had no effect.
 
@@ -60,13 +61,14 @@ fn format_remarks(remarks: &[Remark]) -> Vec<String> {
     lines
 }
 
-/// Prints the errors that guests have logged, and the way to debug a trap.
+/// Prints the errors that *guests*, the Raft nodes written for raftbox, have logged. After a *trap*, which is a panic
+/// of a guest, it also says how to debug that.
 pub(crate) fn print_errors(report: &Report<'_>, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
     for error in report.logged_errors() {
         print_marked('!', BAD, &error, environment.width, out)?;
     }
 
-    // A trap is a wrong step if its guest has named the line itself, as a script does. That needs no debugger.
+    // A guest in JavaScript reports the line of its trap itself, which sets `is_wrong_step`. That needs no debugger.
     let mut breaches = report.rulings.iter().filter_map(Ruling::breach);
     if report.has_own_guest && breaches.any(|breach| breach.property == TRAP && !breach.is_wrong_step) {
         print_marked('·', DOUBT, &debugger_hint(report.header.plan.seed), environment.width, out)?;

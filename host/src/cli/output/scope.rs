@@ -74,13 +74,14 @@ pub(crate) fn add_acceptance<'a>(screen: &mut Screen, failures: impl IntoIterato
     }
 }
 
-/// Adds the excuses and the gaps that `is_relevant` selects to the short text. A full screen drops their remedies, but
-/// never their names.
+/// Adds the excuses and the gaps that `is_relevant` selects to the short text. If the text gets too long, it drops
+/// their remedies, but never their names.
 pub(crate) fn add_brief_limits(screen: &mut Screen, scope: &Scope, is_pass: bool, is_relevant: &dyn Fn(&Gap) -> bool) {
     let (blocking, warnings): (Vec<Gap>, Vec<Gap>) =
         scope.gaps().into_iter().filter(is_relevant).partition(|gap| gap.prevents_pass);
 
-    // An excuse limits a pass. Below a failure, readers take it for a part of the cause.
+    // Excuses are printed only for a pass, which they weaken. Below a failure, readers would mistake them for a part of
+    // its cause.
     let excuses = Vec::from_iter(scope.items(Topic::Excused).map(|(excuse, _)| excuse));
     if is_pass && !excuses.is_empty() {
         screen.add(screen.marked('·', DOUBT, &format!("excused: {}", excuses.join("; "))));

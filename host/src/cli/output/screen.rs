@@ -23,7 +23,8 @@ pub(crate) const FAILURE_LINES: usize = 40;
 /// The columns of the label and the mark of a [row](Screen::row).
 pub(crate) const ROW_INDENT: usize = 14;
 
-/// A kind of text that a full screen leaves out. The kind that is declared first goes first.
+/// A kind of text that is left out if the screen is too full. The variants are dropped in the order of their
+/// declaration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Detail {
     /// Counts and lists that do not limit the result.
@@ -34,7 +35,8 @@ pub(crate) enum Detail {
     States,
     /// The user's code around a source line.
     Code,
-    /// The further clauses of a step that is not marked.
+    /// All but the main clause of a step in the explanation of a failure, unless that step is marked as wrong or
+    /// harmful.
     Clauses,
     /// The source line of such a step.
     Source,
@@ -45,7 +47,7 @@ pub(crate) enum Detail {
 struct Paragraph {
     /// Whole lines, with styles.
     text: String,
-    /// The same without a detail. It can be empty.
+    /// The kind of detail that can be dropped, and the text without it, which can be empty.
     shorter: Option<(Detail, String)>,
 }
 
@@ -126,7 +128,8 @@ impl Screen {
     }
 }
 
-/// Returns the rows that a text takes in a terminal. That wraps the lines which must stay whole, such as a command.
+/// Returns the rows that a text takes in a terminal. raftbox does not wrap some lines, such as commands. The terminal
+/// does, so they can take several rows.
 fn rows(text: &str, width: Option<usize>) -> usize {
     const TAB_WIDTH: usize = 8;
 

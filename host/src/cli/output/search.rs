@@ -26,7 +26,7 @@ pub(crate) fn print_title(
     earlier_results: &Before,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    // The values of a comparison share one title.
+    // `--compare` runs a search for each of several values, and those searches share one title.
     let has_own_title = !printer.shows_run && printer.about.compared.is_none();
     if printer.reports.is_brief() && has_own_title && !printer.has_failed_build() {
         frame::print_title(&describe_search(printer), printer.environment, out)?;

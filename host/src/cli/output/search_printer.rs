@@ -40,7 +40,7 @@ pub(crate) struct SearchPrinter<'a> {
     /// The description of the search: its name, its seeds, and the command that repeats one.
     pub(crate) about: &'a About,
     pub(crate) reports: &'a ReportOptions,
-    /// The code that a cluster runs. A test and a merged search have none.
+    /// A description of the code that a cluster runs, for the title. It is `None` for tests and for `raftbox merge`.
     pub(crate) subject: Option<String>,
     /// The end of a hunt's title, with the shard and the threads.
     pub(crate) title_end: String,
@@ -50,11 +50,11 @@ pub(crate) struct SearchPrinter<'a> {
     pub(crate) is_quiet: bool,
     /// Whether the command prints the whole run of a single seed instead of its failures.
     pub(crate) shows_run: bool,
-    /// Whether that run is complete, so that the search only collects its outcome.
+    /// Whether that single run has already ended, so that the search only collects its outcome.
     pub(crate) has_outcome: bool,
     /// Whether the command prints a table of measurements.
     pub(crate) has_table: bool,
-    /// The length of a seed of servers.
+    /// The simulated length of a seed, for the note on its cost. Only a cluster of ordinary servers has it.
     pub(crate) seed_length: Option<SeedLength>,
     pub(crate) environment: &'a Environment,
 }

@@ -54,7 +54,7 @@ pub(crate) fn print_scenario(shrunk_run: &ShrunkRun, out: &mut dyn Write) -> Res
         writeln!(out, "{FAINT}#{FAINT:#}")?;
     }
 
-    // The steps get no width, because the rest of a wrapped line would be no comment.
+    // The steps are not wrapped, because only the first part of a wrapped line would be a TOML comment.
     for line in step_lines(shrunk_run, None) {
         writeln!(out, "{FAINT}#{FAINT:#} {line}")?;
     }
@@ -80,7 +80,7 @@ fn print_steps(shrunk_run: &ShrunkRun, environment: &Environment, out: &mut dyn 
         writeln!(out, "{line}")?;
     }
 
-    // The steps stand for most of the account. It adds only the node's wrong action, with its source lines.
+    // The steps replace most of the account. Only the action that broke a rule is added, with its source lines.
     if let Some(SeedAccount { account, .. }) = &shrunk_run.seed_account {
         for line in account.chain.iter().filter(|line| line.is_wrong()) {
             writeln!(out, "{BAD}{} {}{BAD:#}", line.mark, wrap(&line.text, 2, width))?;

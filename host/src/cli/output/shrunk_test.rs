@@ -1,4 +1,4 @@
-//! Prints a shrunk failure of a Go or Rust test: the few interruptions of its threads that it needs.
+//! Prints a shrunk failure of a Go or Rust test: the few *interruptions*, or forced thread switches, that it needs.
 //!
 //! Its *story* lists the steps of all threads, such as taking a lock. An [`Excerpt`] has only the steps around the
 //! interruptions that race with another thread.

@@ -50,6 +50,7 @@ fn describe_exit_code(code: u32) -> String {
 /// Tells the user that the files which the run has written are not on the real disk.
 pub(crate) fn print_note_on_files(run: &Run, out: &mut dyn Write) -> io::Result<()> {
     let Some(file) = run.files.first() else { return Ok(()) };
+    // The path can begin with the name of the test that wrote the file. Cut that off.
     let root = file.path.find('/').unwrap_or(0);
     let path = printable(&file.path[root..]);
     writeln!(out, "note: the run wrote {path} only in memory; --save-files FOLDER saves its files")

@@ -31,7 +31,7 @@ use std::io::{self, Write};
 /// The most characters of a quoted line of code.
 const CODE_MAX: usize = 120;
 
-/// With this number of stages in a line, the key fits into 80 columns.
+/// The key above the table names each numbered stage. With this many stages in a line, it fits into 80 columns.
 const STAGES_PER_KEY_LINE: usize = 5;
 
 /// Lists the stages. Those of `--stage` come with their tasks.
@@ -167,7 +167,7 @@ impl<'a> Table<'a> {
             writeln!(out, "  {FAINT}called from line {}, in {}{FAINT:#}", caller.line, caller.function)?;
         }
 
-        // The rows of advice have the missing step already.
+        // `advice_rows` includes the missing step, so the account's own row for that duty is left out.
         let mut rows = advice_rows(finding);
         let shows_steps = self.submissions.scripts.len() == 1 || self.args.verbose;
         if shows_steps && let Some(account) = &finding.account {
@@ -179,7 +179,7 @@ impl<'a> Table<'a> {
             writeln!(out, "  {FAINT}{}{FAINT:#}", stage_command(grade, stage))?;
         }
 
-        // A link has thousands of characters, so only those who can click it get it.
+        // A link has thousands of characters. So it is printed only with `--site`, which makes it a clickable URL.
         match &stage.link {
             Some(link) if self.args.site.is_some() => writeln!(out, "{FAINT}link        {FAINT:#}{link}"),
             _ => Ok(()),

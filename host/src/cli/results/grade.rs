@@ -51,7 +51,7 @@ impl Grade {
     }
 
     pub(crate) fn conclusion(&self) -> Conclusion {
-        // A script without stages could not be read. Like a guest that does not build, that is invalid input.
+        // `min` is the worst conclusion. A script without stages could not be read, which counts as a failed build.
         self.stages.iter().map(StageGrade::conclusion).min().unwrap_or(Conclusion::FailedBuild)
     }
 

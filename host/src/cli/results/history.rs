@@ -1,5 +1,5 @@
-//! A *history* lists the calls and the replies of all clients. This file has one that `check` has read, and its
-//! outcome.
+//! A history that `raftbox check` has read, and its outcome. A *history* lists the calls and the replies of all
+//! clients.
 //!
 //! The checker refers to each entry by its *position*. Messages turn a position into a line of the file, or into a
 //! simulated time if the file is a run.

@@ -1,7 +1,8 @@
 //! The result of one student's link in `lesson --check`. It is also the JSON, and its comments become a table of the
 //! manual.
 //!
-//! A *challenge* is a task in the page. A link records the student's *moves*, such as a crash of a node.
+//! A *challenge* is a task in raftbox's web page. A student submits a *link*, a text that encodes a run with the
+//! student's *moves*, such as a crash of a node.
 
 use raftbox_event::printable;
 use raftbox_tools::challenge::submissions::Submission;

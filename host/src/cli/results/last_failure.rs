@@ -1,5 +1,5 @@
-//! The failure that a bare `show`, `shrink`, `keep` or `replay` takes. `work/last_failure.rs` stores it for each
-//! folder.
+//! The failure that `show`, `shrink`, `keep` and `replay` use if they get no argument. `work/last_failure.rs` stores
+//! one for each folder.
 //!
 //! The record is the command that repeats the failure, as raftbox has printed it. So it runs today's code, and the
 //! record cannot change what a seed means. A *kept file* is a regression test from `raftbox keep`.
@@ -18,7 +18,7 @@ pub(crate) const PASSES_NOW: &str =
 pub(crate) enum FailureKind {
     /// A cluster violates a property.
     Violation,
-    /// A cluster fails in a way that has no account, such as an unmet expectation.
+    /// A cluster fails without a violation that raftbox could explain, for example by an unmet expectation.
     Unexplained,
     /// A Go, Rust or WASI test fails.
     Test,
@@ -34,7 +34,8 @@ pub(crate) struct LastFailure {
     pub(crate) command: String,
     /// Its property or its test.
     pub(crate) property: String,
-    /// The SHA-256 of the program, for a test. The events of a cluster have those of its programs.
+    /// The SHA-256 of the program, for a test. A cluster needs none: its saved events include the hashes of its
+    /// programs.
     #[serde(default)]
     pub(crate) program: Option<String>,
     /// The kept file whose search has found it.
@@ -53,7 +54,7 @@ pub(crate) fn example(summary: &Summary, chosen: Option<u64>) -> Option<(u64, &F
 }
 
 impl LastFailure {
-    /// Returns the record of a cluster's failure. An undecided property is none.
+    /// Returns the record of a cluster's failure, or `None` if a property was only undecided.
     pub(crate) fn of_cluster(failure: &Failure, command: String) -> Option<Self> {
         failure.event?;
         let kind = if failure.breach.is_some() { FailureKind::Violation } else { FailureKind::Unexplained };
@@ -66,7 +67,8 @@ impl LastFailure {
         Self::of_cluster(failure, summary.about.reproduction_command(seed)?)
     }
 
-    /// Whether `keep` can take it. A link brings its own code, and `test` of a module has no sources.
+    /// Whether `keep` can turn it into a kept file. That is impossible if it comes from one already, from a shared link
+    /// (which brings its own code), or from `raftbox test` of a ready module (which has no sources).
     pub(crate) fn can_be_kept(&self) -> bool {
         let words = self.words();
         self.kept_file.is_none() && !words.has_flag("--link") && !words.has_verb("test")

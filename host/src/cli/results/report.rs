@@ -37,10 +37,10 @@ pub(crate) struct Report<'a> {
     pub(crate) rulings: Vec<Ruling>,
     /// The timeline, and the last state of each node.
     pub(crate) summary: Summary,
-    /// The counts for a search.
+    /// The counts of faults and progress, which a search sums up over its seeds.
     pub(crate) counts: tally::Tally,
     pub(crate) scope: Scope,
-    /// Whether gaps in the scope prevent a pass. A replay, a link and a lesson only repeat a run.
+    /// Whether gaps in the scope prevent a pass. They do not in a replay, a link or a lesson, which only repeat a run.
     pub(crate) requires_scope: bool,
     /// The remarks about steps. `None` in a replay, which performs no steps.
     pub(crate) remarks: Option<Vec<Remark>>,
@@ -50,13 +50,14 @@ pub(crate) struct Report<'a> {
     pub(crate) has_own_guest: bool,
     /// The states of nodes that belong to a violation, or that the user asked for.
     pub(crate) states: Vec<NodeState>,
-    /// The number of events that were printed as the start of its JSON, if the user asked for that.
+    /// The number of events that were printed as the start of the run's JSON object, if the user asked for them.
     pub(crate) json_event_count: Option<u64>,
 }
 
 impl Report<'_> {
     /// Adds the faults and checks that the scenario asks for to the scope. The run then passes only if they happened.
     pub(crate) fn require_scope_of(&mut self, built: &Built) {
+        // A regression test from `raftbox keep` also asks for the situation in which its bug once appeared.
         if let Some(goal) = built.kept_goal() {
             let has_violation = self.failures().iter().any(Failure::is_violation);
             self.scope.add_situation(goal, has_violation);

@@ -19,7 +19,7 @@ pub(crate) struct FailingWalk<'a> {
     pub(crate) property: &'a str,
 }
 
-/// The parts of a shrunk run that its files need, such as its page.
+/// The parts of a shrunk run that are needed to write its files, such as the HTML page.
 pub(crate) struct ShrunkExample {
     pub(crate) header: Header,
     pub(crate) account: Option<SeedAccount>,

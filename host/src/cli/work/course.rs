@@ -1,6 +1,7 @@
 //! Checks and writes the files of a *lab*: a student's Raft with the tester of its course.
 //!
-//! The report and the page have the *account* of a failure: the few events that led to it.
+//! The files are the Markdown report of `--report`, and the web page of `--html`. Both have the *account* of a failure:
+//! the few events that led to it.
 
 use crate::Error;
 use crate::checked_lesson::Checked;

@@ -57,7 +57,7 @@ pub(crate) fn from_link(
     between(&RunFile::of(header.store(), &shared_run.trace), record, &nodes.engine()?)
 }
 
-/// Locates the difference between a run file and a replay whose digest, the hash of all events, is another one.
+/// Locates the difference between a run file and a replay that has a different digest (the hash of all events).
 pub(crate) fn of_failed_replay(file: &RunFile, replay: &Record, engine: &Engine) -> Result<FirstDifference, Error> {
     let trace = &replay.trace;
     if file.head.body == Body::Events {
@@ -89,7 +89,7 @@ pub(crate) fn describe<'a>(
     describe_each([event, event], first_run, second_run, engine)
 }
 
-/// Describes a difference whose event has another number in each run. The text has that of the second run.
+/// Describes a difference whose event has a different number in each run. The result has the number in the second run.
 pub(crate) fn describe_each<'a>(
     [first_event, second_event]: [EventNumber; 2],
     first_run: impl Iterator<Item = (Micros, Event<'a>)>,

@@ -45,7 +45,7 @@ pub(crate) struct Case<'a> {
 }
 
 impl Case<'_> {
-    /// Whether its violation is an example of this cause.
+    /// Whether the violation of this case is an example of `cause`.
     pub(crate) fn has_cause(&self, cause: &Cause) -> bool {
         self.failures
             .iter()
@@ -161,7 +161,8 @@ impl Explainer<'_> {
         let Case { header, breach, .. } = case;
         let stop = interrupts::stop_flag();
 
-        // First leave out the suspected faults, and then the unusual choices of the seed.
+        // First try without the suspected faults. Then try without the legal but rare behaviours of the machine that
+        // the seed has chosen.
         let progress = self.environment.show_progress(&format!("trying seed {} with fewer faults", header.plan.seed));
         let needed_faults = self.nodes.try_suspects(header, &seed_account.account, self.threads, stop)?;
         seed_account.account.needed = self.nodes.try_usual_choices(header, needed_faults, stop)?;

@@ -1,8 +1,8 @@
 //! `cluster --harm`: shows that a broken rule of Raft can give a client a wrong answer.
 //!
-//! A server can break a rule, such as voting twice in a term, without any client noticing. The library continues such a
-//! run from that violation, a [`Breach`], and aims further faults at it. This file tries the failing seeds in turn, and
-//! writes the first harmful run as a cluster file.
+//! A server can break a rule, such as voting twice in a term, without any client noticing. *Harm* is a consequence that
+//! a client does see. The library continues such a run from that violation, a [`Breach`], and aims further faults at
+//! it. This file tries the failing seeds in turn, and writes the first harmful run as a cluster file.
 //!
 //! Servers report their steps of Raft as *facts*. A *failpoint* is a place in their code at which raftbox can inject a
 //! fault. A [`Header`] has all that determines a run.
@@ -85,7 +85,8 @@ fn find_harm(
 
 /// Returns the header of a seed with its violation. If the programs have no failpoints, the header asks for none.
 ///
-/// A cluster file that asks for them has no result after a fix. Leaving them out renumbers the events.
+/// If it did, the written file would ask for faults that cannot happen. Once the bug is fixed, it would then have no
+/// result instead of a pass. Leaving them out renumbers the events, so the violation is looked up again.
 fn without_idle_failpoints(built: &Built, seed: u64, breach: &Breach) -> Result<(Header, Breach), Error> {
     let original = built.header(seed);
     if built.nodes.lacks_failpoints() {

@@ -16,11 +16,13 @@ use std::rc::Rc;
 /// The nodes whose state a user may want, and a point in the run.
 #[derive(Clone, Debug)]
 pub(crate) struct InspectionPoint {
+    /// The nodes to ask.
     pub(crate) nodes: Vec<NodeId>,
     /// The number of steps up to this point.
     pub(crate) steps: usize,
-    /// The last event before this point, and its time.
+    /// The last event before this point.
     pub(crate) event: EventNumber,
+    /// The simulated time that is printed with the states.
     pub(crate) at: Micros,
 }
 

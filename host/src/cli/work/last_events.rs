@@ -34,7 +34,7 @@ pub(crate) fn keep(nodes: &Nodes, header: &Header, failure: &Failure, environmen
     }
 }
 
-/// Removes the events, because another failure takes the place of theirs.
+/// Removes the stored events, because a newer failure replaces the one to which they belong.
 pub(crate) fn forget(environment: &Environment) {
     if let Some(file) = file(environment) {
         drop(fs::remove_file(file));
@@ -60,6 +60,7 @@ pub(crate) fn compare(
     let record = nodes.run_until(header, &|trace| trace.at() > end)?;
     drop(progress);
 
+    // Compare the headers without the hashes of the code, which an edit is expected to change.
     let earlier_plan = Header { guests: header.guests.clone(), ..earlier.header() };
     if earlier_plan.bytes() != header.bytes() {
         writeln!(err, "note: the scenario or its flags have changed since the last failure")?;
@@ -89,7 +90,8 @@ fn first_different_events(earlier: &RunFile, later: &Trace) -> Option<[EventNumb
     None
 }
 
-/// Numbers the events of a run, and then leaves out the lines of servers. Those of clients are the history.
+/// Numbers the events of a run, and then leaves out the lines that servers print. The lines of clients stay, because
+/// they record the requests and replies.
 fn without_server_output<'a>(
     events: impl Iterator<Item = (Micros, Event<'a>)>,
 ) -> impl Iterator<Item = (EventNumber, (Micros, Event<'a>))> {

@@ -1,4 +1,4 @@
-//! Remembers the last failure in each folder, for a bare `show`, `shrink`, `keep` and `replay`.
+//! Remembers the last failure in each folder, for `show`, `shrink`, `keep` and `replay` without an argument.
 //!
 //! The record is the command that repeats the failure. It lies in the cache, because programs see their own folder: a
 //! file there could change their runs. For a cluster, `last_events` also keeps the events of the failure.

@@ -53,7 +53,7 @@ impl<'a> LastTest<'a> {
             }
         }
 
-        // `false` sorts first.
+        // Prefer the program with the original failure, and then one with any failure. `false` sorts first.
         let best =
             candidates.into_iter().min_by_key(|(test, _)| (test.as_ref() != Some(&failure.property), test.is_none()));
         let (test, runner) = best.ok_or_else(|| wrong(format!("`{}` runs no test", failure.command)))?;
@@ -61,7 +61,7 @@ impl<'a> LastTest<'a> {
     }
 }
 
-/// Builds the test program with a name for the debugger.
+/// A function that builds the named test program for the debugger.
 pub(crate) type BuildTest<'a> = Box<dyn Fn(&str, Variant) -> Result<raftbox_toolchain::debug::DebugBuild, Error> + 'a>;
 
 /// The programs of a command that repeats a seed of tests.
@@ -88,6 +88,7 @@ fn build_go_tests<'a>(words: &[String], environment: &'a Environment) -> Result<
         scheduling: Scheduling { fault_steps: test.course.fault_steps(), ..test.options.scheduling() },
         variants: vec![Variant::Unoptimised, Variant::Optimised],
         build: Box::new(move |_, variant| {
+            // `true` builds the tests of the package, and not its program.
             go.build_for_debugger(&package, &flags, true, variant).map_err(|failure| Error::Build(failure.0))
         }),
     }))

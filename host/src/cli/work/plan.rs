@@ -1,8 +1,9 @@
 //! Finds the plan that `run` runs, in a scenario or in a link, and builds its nodes.
 //!
-//! A *plan* is a scenario with a seed. A [`Header`] adds the hashes of the *guests*, the Raft nodes that run it.
-//! A *link* is a short text with a plan, the hash of its guest, and the *digest*, a hash of all events of its run.
-//! Its *cursor* is the event at which the page opens. A [`Written`] is a link with the number of its format.
+//! A *plan* is a scenario with a seed. A [`Header`] adds the hashes of the *guests*, the Raft nodes that run it. A
+//! *link* is a short text with a plan, the hash of its guest, and the *digest*, a hash of all events of its run. Its
+//! *cursor* is the event at which raftbox's web page opens the run. A [`Written`] is a link with the number of its
+//! format.
 
 use super::script_link::ScriptLink;
 use super::sharing::check_can_share;
@@ -25,7 +26,7 @@ use std::io::Write;
 /// The origin of a run.
 #[allow(clippy::large_enum_variant, reason = "a command has one")]
 pub(crate) enum RunSource {
-    /// The run of a link. A workshop link also has a script.
+    /// The run of a link. A link from the workshop also has a *script*, a student's Raft in JavaScript.
     Link(Written, Option<WorkshopLink>),
     Scenario(Recipe),
 }

@@ -85,7 +85,8 @@ impl Observer for Progress<'_, '_> {
     fn poll(&mut self, summary: &Summary, has_waited: bool) -> Option<Stop> {
         self.show_progress(summary);
 
-        // The only seed has run before the search. An interrupt while its failure was explained must not discard it.
+        // A single seed can have run before the search began. If Ctrl-C came while its failure was being explained, the
+        // search must still collect that outcome.
         if self.printer.has_outcome {
             return None;
         }

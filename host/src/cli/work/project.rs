@@ -57,7 +57,7 @@ impl Project {
         }
     }
 
-    /// Returns its searches with the user's flags, which replace the choices made here.
+    /// Returns the command line of each search for this project. The user's `flags` replace the defaults chosen here.
     pub(crate) fn searches(&self, flags: &Words) -> Vec<Words> {
         let has_seeds = flags.has_seeds();
         let search = |command: &[&str], defaults: &[[&str; 2]]| {
@@ -75,8 +75,8 @@ impl Project {
         match self {
             Self::Cluster(file) => vec![search(&["cluster", &file.to_string_lossy()], &[["--seeds", "0..20"]])],
             Self::Guest(folder) => {
-                // `deep` comes first, because its failures have few steps. Only `chaos` has timers that race, and bad
-                // networks.
+                // The scenario `deep` comes first, because its failures have few steps. The scenario `chaos` is needed
+                // too, because only it has racing timers and bad networks.
                 let guest = &folder.to_string_lossy();
                 // A script is several times slower than compiled code.
                 let [deep_seeds, chaos_seeds] =

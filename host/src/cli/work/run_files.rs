@@ -1,7 +1,8 @@
-//! Writes the files of one run: its run file, the history of its clients, its page, and its trace for Perfetto.
+//! Writes the files of one run: its run file, the history of its clients, its HTML page, and its trace for Perfetto.
 //!
-//! `run` writes them from the run that it has just printed. A search keeps no events, so it runs its example again.
-//! A run file also contains the code of the nodes and the files that they read, so it replays on any machine.
+//! `run` writes them from the run that it has just printed. A search keeps no events, so it runs its *example*, one
+//! failing seed, again. A run file also contains the code of the nodes and the files that they read, so it replays on
+//! any machine.
 //!
 //! The *account* of a failure lists the few events that led to it. A [`Header`] has all that determines a run.
 

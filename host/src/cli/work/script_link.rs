@@ -1,4 +1,4 @@
-//! Opens and makes the links of *scripts*, which are Rafts in JavaScript.
+//! Opens and makes the links of *scripts*, which are Raft nodes in JavaScript. A *link* is a text that encodes a run.
 //!
 //! A usual link has only the hash of its *guest*, the module that the nodes run. A *workshop link* contains the whole
 //! script, and the hash of its *interpreter*. Attached to that interpreter, the script becomes the guest.

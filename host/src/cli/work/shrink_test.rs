@@ -1,4 +1,4 @@
-//! `--shrink` and `--svg` of Go and Rust tests: finds the few interruptions of threads that a failure needs.
+//! `--shrink` and `--svg` of Go and Rust tests: finds the few forced thread switches that a failure needs.
 //!
 //! A *lab* is a student's Raft from a course. With `--faults` it runs under random faults, so those are shrunk instead.
 

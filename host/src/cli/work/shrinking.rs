@@ -99,7 +99,8 @@ fn explain(explainer: &Explainer<'_>, header: &Header, shrunk: &Shrunk) -> Resul
     let account = nodes.account(header, breach, &failures, explainer.environment, &ENDS_SEEDS)?;
     let Some(mut account) = account else { return Ok(None) };
 
-    // Large steps are only counted. Any other plan runs again without each of its faults.
+    // If the result has only large steps (`is_row`), they are just counted. Any other result runs again without each of
+    // its faults, to find those that it needs.
     let stop = interrupts::stop_flag();
     let needed_faults = if shrunk.is_row() {
         Some(format!("{} of its {} steps; this is the shrunk run", shrunk.len(), shrunk.before))
@@ -110,7 +111,7 @@ fn explain(explainer: &Explainer<'_>, header: &Header, shrunk: &Shrunk) -> Resul
     Ok(Some(SeedAccount::new(header, account)))
 }
 
-/// Writes a run of programs as a cluster file, which finds them from its own folder.
+/// Writes a run of ordinary servers as a cluster file. The paths of their programs become relative to that file.
 pub(crate) fn write_cluster(flag: &str, file: &Path, mut run: Shrunk, title: &str) -> Result<(), Error> {
     let folder = file.parent().unwrap_or(Path::new(""));
     run.plan.scenario.place_programs(folder)?;

@@ -48,7 +48,7 @@ pub(crate) fn run_and_print_seed(
     if !report.is_pass() {
         out.write_all(&buffered_timeline)?;
     } else if is_quiet {
-        // The short text would print the outline in place of the timeline.
+        // A quiet pass prints no events. Without this, the short text would still print its outline of the run.
         report.summary.outline.clear();
     }
 
@@ -102,7 +102,8 @@ pub(crate) fn explain(
     Ok(accounts)
 }
 
-/// Prints a new run from its story to its limits, and returns its accounts if they are wanted.
+/// Prints the short text of a run: its main events, its failures, and what it has not tested. Returns the accounts, or
+/// none if `questions` is `None`.
 fn explain_briefly(
     report: &Report<'_>,
     built: &Built,

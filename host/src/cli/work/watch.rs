@@ -120,7 +120,8 @@ impl<'a, 'h> Watch<'a, 'h> {
         }
     }
 
-    /// Calls the scenario as the user did. The name of a link is empty.
+    /// Sets the scenario's name to the one that the user has typed. A shared link has an empty name, which changes
+    /// nothing.
     pub(crate) fn named(self, name: &str) -> Self {
         if name.is_empty() { self } else { Self { name: name.to_owned(), ..self } }
     }
@@ -191,7 +192,8 @@ impl<'a, 'h> Watch<'a, 'h> {
         self.remarks = Some(simulation.remarks().to_vec());
         self.script = Some(ScriptResults::of(&simulation));
 
-        // The states need a second run, up to their event. Those that the user has asked for replace the others.
+        // Reading the states of nodes needs a second run, up to their event. States that the user has asked for replace
+        // those at the violation.
         if !self.requested_inspection.nodes.is_empty() {
             self.states = self.requested_inspection.inspect_in_plan(engine, self.header, identity)?;
         } else if let Some(point) = violation_point

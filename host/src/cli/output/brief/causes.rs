@@ -31,7 +31,8 @@ use std::io::{self, Write};
 /// The lines that an account leaves for the results of its trials.
 pub(crate) const TRIAL_LINES: usize = 3;
 
-/// Returns the number of lines before the title. For servers, one line says how fast they replace a leader.
+/// Returns the number of lines before the title. A cluster of ordinary servers has one, which says how fast they
+/// replace a leader (their *pace*).
 pub(crate) fn pace_lines(tested: Tested) -> usize {
     usize::from(tested == Tested::Programs)
 }
@@ -42,7 +43,7 @@ pub(crate) fn pace_lines(tested: Tested) -> usize {
 pub(crate) fn message_above_account(failure: &Failure) -> String {
     match &failure.breach {
         Some(breach) if matches!(breach.kind, BreachKind::WrongAnswer { .. }) => {
-            // The account has a row for the caveat on file names.
+            // The account has its own row for the caveat that a crash may have lost file names.
             let caveats = breach.caveats.iter().filter(|caveat| **caveat != Caveat::PosixNames);
             let mut what = String::from("no order of the operations explains this answer");
             what.extend(caveats.map(Caveat::to_string));
@@ -105,13 +106,14 @@ pub(crate) fn heading(cause: &Cause, message: &str, environment: &Environment) -
     screen
 }
 
-/// Returns a copy of an account that has the user's code. The original must stay without it, for `--no-source`.
+/// Returns a copy of an account, with excerpts of the user's code added. The original must stay without them, because a
+/// report with `--no-source` uses it.
 pub(crate) fn with_code(seed_account: &SeedAccount, built: &Built) -> SeedAccount {
     bug_report::with_commands_and_code(&BugReport::default(), std::slice::from_ref(seed_account), built, &|_| None)
         .remove(0)
 }
 
-/// Returns an account, without as many of its details as are needed to fit `height` lines.
+/// Returns the text of an account. It drops details until the text fits `height` lines.
 ///
 /// It ends with the command for the debugger, unless its trials will follow right below it.
 pub(crate) fn account(
@@ -120,6 +122,7 @@ pub(crate) fn account(
     trials_follow: bool,
     environment: &Environment,
 ) -> Screen {
+    // The wrong step is the action of a node that broke a rule. A duty is a step that a node failed to take.
     let legend = if seed_account.account.chain.iter().any(Line::is_wrong) {
         "! marks the wrong step"
     } else if seed_account.account.duty.is_some() {
@@ -142,7 +145,8 @@ pub(crate) fn account(
     screen
 }
 
-/// Prints the results of the trials of an account. They name their failure, unless they stand right below it.
+/// Prints the results of the trials of an account. With only one cause, they follow its account directly. Otherwise
+/// they get a heading that names their failure.
 pub(crate) fn print_trials(
     seed_account: &SeedAccount,
     is_only_cause: bool,
@@ -166,7 +170,7 @@ pub(crate) fn print_trials(
 fn add_rows(screen: &mut Screen, rows: Vec<BriefRow>) {
     let mut previous_label = String::new();
     for BriefRow { label, mark, text, kind } in rows {
-        // Only the wrong step and the harm are red.
+        // Red is only for the step that broke the rule, and for the step that shows the resulting harm.
         let style = match kind {
             RowKind::MarkedStep => BAD,
             RowKind::MarkedSource | RowKind::Duty => BOLD,

@@ -24,10 +24,10 @@ use raftbox_tools::hunt::causes::{Cause, Tested};
 use raftbox_tools::search::{About, Conclusion};
 use std::io::{self, Write};
 
-/// The lines of the title, the digest, the verdict and the next commands.
+/// The lines of the title, the digest (the hash of the run), the verdict and the next commands.
 const FRAME_LINES: usize = 8;
 
-/// Prints the replay of a run file, which has no trials. Without a failure, it needs no story.
+/// Prints the replay of a saved run. A replay runs no trials, and gets a story only if it has failed.
 pub(crate) fn print_replay(
     report: &Report<'_>,
     accounts: &[SeedAccount],
@@ -41,7 +41,8 @@ pub(crate) fn print_replay(
     print_limits(report, environment, out)
 }
 
-/// Prints the story and the causes. The story of a violation ends there, and gets only the lines that the causes leave.
+/// Prints the story and the causes. After a violation, the story ends at that violation, and gets only the lines that
+/// the causes leave.
 pub(crate) fn print_story_and_causes(
     report: &Report<'_>,
     accounts: &[SeedAccount],
@@ -152,7 +153,7 @@ fn limits(report: &Report<'_>, environment: &Environment) -> Result<Screen, Erro
     screen.add(String::from_utf8_lossy(&expectations).into_owned());
 
     if !has_failed {
-        // The scenario expects these violations, or lists them as known.
+        // The run has not failed, so any violation here is one that the scenario expects, or lists as known.
         if let Some(breach) = report.rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event) {
             let sentence = format!("{} is violated at {}: {breach}", breach.property, seconds(breach.at));
             screen.add(screen.marked('·', DOUBT, &sentence));

@@ -84,7 +84,7 @@ pub(crate) fn print_account(
     causes::account(&causes::with_code(seed_account, built), height, is_only_cause, printer.environment).print(out)
 }
 
-/// Prints all causes of a search of walks. That of the shrunk walk comes first, with its steps.
+/// Prints all causes of a search of walks. The cause of the shrunk walk comes first, with its steps.
 ///
 /// One bug often breaks several properties, so each further cause gets only two lines.
 pub(crate) fn print_walks(
@@ -130,6 +130,7 @@ pub(crate) fn print_ending(
 /// Returns the text of [`print_ending`]. Its height also decides how many lines the causes get.
 fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Screen {
     let scope = summary.scope();
+    // Only the search of a kept file has a situation: the faults and settings under which its bug once appeared.
     let is_kept = scope.total(Topic::Situation).is_some();
     let mut screen = Screen::new(printer.environment.width);
 

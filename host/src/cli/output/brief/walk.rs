@@ -16,7 +16,7 @@ use raftbox_explain::failure::{BriefRow, RowKind, WRONG};
 use raftbox_tools::steps::LEGEND;
 use std::io::{self, Write};
 
-/// Prints a walk. To fit `height` lines, it leaves out the nodes after its first steps.
+/// Prints a walk. To fit `height` lines, it leaves out the states of the nodes, beginning with the earliest steps.
 pub(crate) fn print(
     shrunk_run: &ShrunkRun,
     built: &Built,
@@ -27,7 +27,7 @@ pub(crate) fn print(
     let ShrunkRun { shrunk, seed, rows, seed_account, .. } = shrunk_run;
     let seed_account = &seed_account.as_ref().map(|seed_account| causes::with_code(seed_account, built));
 
-    // A result with other steps than large ones has no rows, so it gets a usual account.
+    // `rows` is empty if the shrunk run has other steps besides large ones. Such a run gets the usual account.
     if rows.is_empty()
         && let Some(seed_account) = seed_account
     {
@@ -48,7 +48,8 @@ pub(crate) fn print(
         screen.add(format!("{FAINT}{}{FAINT:#}\n", wrap(&printable(&sentence), 0, width)));
     }
 
-    // A run without harm ends with its violation. Otherwise its steps have the wrong step, and then the harm.
+    // The violation is printed below the first step that violates a property, or else below the last step. Later steps
+    // can show the harm that it does.
     let account = seed_account.as_ref().map(|seed_account| seed_account.account.brief_rows()).unwrap_or_default();
     let first_violated = rows.iter().position(|row| !row.violations.is_empty());
     for (index, row) in rows.iter().enumerate() {
@@ -76,7 +77,7 @@ pub(crate) fn print(
     screen.print(out)
 }
 
-/// Adds the turn in which the violation happened, with its place in the source, and any missing step.
+/// Adds the node's action that caused the violation, with its source line, and any step that a node failed to take.
 fn add_marked_step(screen: &mut Screen, account: &[BriefRow], width: Option<usize>) {
     for BriefRow { label, mark, text, kind } in account {
         match kind {

@@ -24,6 +24,7 @@ const NAMES_MAX: usize = 5;
 pub(crate) struct HistoryScope<'a> {
     /// The number of tested keys of each model. Empty without a verdict.
     pub(crate) judged: BTreeMap<Model, usize>,
+    /// The keys whose value no answer shows.
     untested: Vec<&'a [u8]>,
     pub(crate) left_out: &'a LeftOut,
 }

@@ -61,7 +61,8 @@ fn describe_size(recorded: &edn::Recorded, judgement: &Judgement<'_>) -> String 
         size += &format!(", {} failed", recorded.failed().len());
     }
 
-    // A set or a queue is one key, although the search has a part for each element.
+    // The checker splits a history into independent parts: one for each key, but one for each element of a set or a
+    // queue. `objects` has such a collection only once, so the minimum counts it as one key.
     match judgement.checked.report.parts.min(judgement.objects.len() as u64) {
         1 => format!("{size}, 1 part"),
         keys => format!("{size}, {keys} keys"),

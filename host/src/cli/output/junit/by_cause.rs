@@ -1,4 +1,5 @@
-//! The form `--junit-by cause`. Its names have no seeds, so a CI system can follow each case from night to night.
+//! Builds the JUnit test cases of `--junit-by cause`, for each *search*: many seeds of the same code. The names of the
+//! cases contain no seeds, so a CI system can follow each case from night to night.
 //!
 //! | case | status |
 //! |---|---|
@@ -19,7 +20,7 @@ use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use raftbox_tools::hunt::causes::Cause;
 use std::collections::BTreeMap;
 
-/// Returns a suite for each search of a command, which can run a kept file.
+/// Returns a suite for each search of a command. `kept_file` is the kept file that the command runs, if any.
 pub(crate) fn suites(summaries: &[Summary], accounts: &[SeedAccount], kept_file: Option<&str>) -> Vec<TestSuite> {
     let mut suites = Vec::new();
     for summary in summaries {

@@ -32,7 +32,7 @@ pub(crate) fn print_verdicts(
     environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
-    // Programs have no terms and logs, as far as raftbox knows.
+    // raftbox does not know the terms and logs of programs, so they get no table.
     if !output.quiet && !report.header.plan.scenario.has_programs() {
         print_node_table(report, environment, out)?;
     }

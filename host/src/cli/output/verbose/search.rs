@@ -187,7 +187,8 @@ pub(crate) fn print_statistics(printer: &SearchPrinter<'_>, summary: &Summary, o
         print_labelled(printer, label, &printable(&text), out)?;
     }
 
-    // The overview has the faults, unless the search comes from a ledger before format 4, with only the drawn ones.
+    // `befell` counts the faults that hit something, and `drawn` those that the seeds chose. The overview above
+    // normally lists the faults. A ledger before format 4 has only the drawn ones, so they get a row here.
     let mut rows = vec![("occurred", &tally.befell), ("reached", &tally.reached)];
     if scope.total(Topic::Fault).is_none() {
         rows.insert(0, ("faults", &tally.drawn));
