@@ -84,7 +84,7 @@ impl Nodes {
         let mut account = FailureAccount::new(&evidence, breach);
         account.add_earlier_library_bug(failures);
         if header.plan.scenario.client_count() > 0 {
-            // This adds the later violations, and the harm that clients saw.
+            // Add the later violations, and the harm: their consequences that clients saw.
             account.add_sequel(failures);
         }
         // The lanes are the timelines of the nodes in its picture.

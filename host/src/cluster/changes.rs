@@ -29,7 +29,8 @@ pub(crate) struct Changes {
     /// The size of each guest's memory.
     pub(crate) arena: Option<Size>,
     pub(crate) scheduling: Scheduling,
-    /// The further changes of a kept file. The fields above then have both its keys and the user's flags.
+    /// The further changes of a kept file. If this is set, the fields above combine that file's keys with the user's
+    /// flags.
     pub(crate) kept: Option<Box<KeptChanges>>,
 }
 

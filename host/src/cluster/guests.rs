@@ -85,10 +85,11 @@ impl Guest {
     /// Passes `module` through the gate. It is this guest's module, or another build of it.
     pub(super) fn admit(&self, module: &[u8], arena: u64, environment: &Environment) -> Result<gate::Admitted, Error> {
         let Some(origin) = &self.origin else { return Ok(built_in(arena)) };
-        // The guests of releases never loop forever, so they run without the budget that limits a turn.
+        // The guests of releases never loop forever. So they are not metered: no budget limits the work in one call.
         let is_trusted = || self.script().is_none() && kept_releases::guest(&self.sha256).is_some();
 
-        // All scripts share the admission of their interpreter.
+        // A script is JavaScript text, appended to the module of an interpreter. Only that module passes the gate, so
+        // all scripts share one entry in the cache.
         let (code, script) = gate::script::split(module);
         let owner = if script.is_some() { "script" } else { &self.sha256 };
         let key = format!("{owner} {} {arena}", sha256(code));
@@ -233,7 +234,8 @@ impl Guests {
         Ok(guests)
     }
 
-    /// Returns the guests of the pack `file`. Each of its modules comes with its name in the scenario.
+    /// Returns the guests of `file`, a *pack*: a saved scenario with its built nodes. Each module comes with its name
+    /// in the scenario.
     pub(crate) fn from_pack(modules: Vec<(Option<String>, Vec<u8>)>, file: &Path) -> Self {
         let mut guests = Vec::new();
         for (name, bytes) in modules {
@@ -258,7 +260,8 @@ impl Guests {
         names.join(" and ")
     }
 
-    /// Returns the text of the script. All scripts have one name in stacks, so several different ones give `None`.
+    /// Returns the text of the only script. Stack traces give all scripts the same file name, so with several different
+    /// scripts this returns `None`.
     #[cfg(feature = "cli")]
     pub(crate) fn only_script(&self) -> Option<&str> {
         let mut scripts = self.all.iter().filter_map(Guest::script);
@@ -329,7 +332,7 @@ impl Guests {
         Ok(Self::new(guests))
     }
 
-    /// Whether the node of a release is the current one, so that its runs need no other.
+    /// Whether a release has the same built-in node as this one. Its runs then need no older node.
     pub(crate) fn are_current(release: &Release) -> bool {
         release.guest == Guest::built_in().sha256
     }

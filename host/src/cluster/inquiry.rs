@@ -1,4 +1,5 @@
-//! Runs a plan (a scenario with a seed) again, to answer the command's questions about it.
+//! Runs a plan (a scenario with a seed) again, to find out more about its run. A `Header` has the plan, and a `Breach`
+//! is a violation of a property.
 //!
 //! Most methods are experiments on a failure. They change one thing, such as a fault or a rule of the file system, and
 //! see whether the run still fails. The results go into the *account*, the explanation of the failure. Each experiment
@@ -148,7 +149,7 @@ impl Nodes {
         self.passes_with(header, uncut, None, interrupted)
     }
 
-    /// Whether a plan passes with these parts of a schedule. An interrupted run does not.
+    /// Whether a plan passes with these variations, and with this delay of timers. An interrupted run does not pass.
     fn passes_with(
         &self,
         header: &Header,
@@ -191,7 +192,8 @@ impl Nodes {
         unless_interrupted(result, interrupted)
     }
 
-    /// Looks for a run in which a *wrong step*, a node's violation of a rule of Raft, goes on to do harm.
+    /// Looks for a run in which a *wrong step*, a node's violation of a rule of Raft, leads to *harm* that a client
+    /// sees.
     ///
     /// `progress` gets the number of tries. Returns `None` after an interrupt.
     pub(crate) fn find_harm(

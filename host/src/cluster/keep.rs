@@ -29,7 +29,7 @@ impl Nodes {
         with_engine_factory!(self, |new_engine| find_situation(new_engine, run, limits))
     }
 
-    /// Measures the failure rate of a fixed row of steps, which shrinking has left of a run with random steps.
+    /// Measures the failure rate of a fixed sequence of steps: the result of shrinking a run with random steps.
     ///
     /// The built-in Raft node must pass those steps. So this returns `None` unless the user's own Raft node has failed.
     pub(crate) fn measure_row(

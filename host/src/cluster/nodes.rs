@@ -104,7 +104,7 @@ impl Nodes {
         }
     }
 
-    /// Whether these are programs without any failpoint of gofail.
+    /// Whether these are programs without any failpoint, a place at which the Go library gofail can inject a fault.
     pub(crate) fn lacks_failpoints(&self) -> bool {
         matches!(self, Self::Programs(servers) if !servers.has_failpoints())
     }

@@ -43,8 +43,8 @@ const PROBES: u64 = 3;
 const PATIENCE: Micros = 20_000_000;
 /// The time between the first election and the crash of its winner.
 const REIGN: Micros = 500_000;
-/// The same for a second attempt, after no successor appeared. The other servers may have needed more time to join the
-/// cluster.
+/// The time until the crash in a second attempt, after no successor appeared. The other servers may have needed more
+/// time to join the cluster.
 const LONG_REIGN: Micros = 15_000_000;
 /// The pace of servers whose elections raftbox cannot measure.
 const ASSUMED_PACE: Pace = Pace { start: 1_000_000, election: 600_000 };
@@ -54,7 +54,8 @@ const FAULT_TOLERANT_MEMBERS: usize = 3;
 
 /// Returns the cluster without faults, except a crash of its first leader.
 fn probe_scenario(scenario: &Scenario, reign: Micros) -> Result<Scenario, Error> {
-    // The leader is not paused, so the first step only waits for the election.
+    // A step needs an action. Resuming a leader that is not paused does nothing, so the first step only waits for the
+    // election.
     let step = vec![
         Step { when: When::Once("a leader is known".parse().map_err(Error::Input)?), act: Act::Resume(Target::Leader) },
         Step { when: When::Then(Span(reign)), act: Act::Crash(Target::Leader, None) },
@@ -70,8 +71,11 @@ fn probe_scenario(scenario: &Scenario, reign: Micros) -> Result<Scenario, Error>
 struct Abilities {
     /// The name of their *tap*: code that raftbox adds to a known Raft library, to print facts and to trigger actions.
     tap: Option<String>,
+    /// Whether they print facts.
     has_facts: bool,
+    /// Whether raftbox can make them take a snapshot.
     can_snapshot: bool,
+    /// Whether raftbox can make them transfer the leadership.
     can_transfer: bool,
     can_stall: bool,
 }
@@ -144,7 +148,7 @@ impl BusyLoops<'_> {
         }
         self.locations.push(location.to_owned());
 
-        // The next line of the notes reports a failed write.
+        // A failed write is ignored here. A later write to `notes` reports the error.
         let advice = "so each simulated second costs about a real one, or more. Let it sleep, or wait for a channel";
         drop(writeln!(self.notes, "warning: the loop at {} never waits, {advice}", printable(location)));
         drop(self.notes.flush());
@@ -283,7 +287,8 @@ pub(super) fn fit(
     for succession in measure_successions(built, probe_count, needs_successor, environment, notes)? {
         match succession {
             Succession::Measured { start, election, abilities: found } => {
-                // Only the first probe counts, so that a run with the key gets the same faults.
+                // Only the abilities from the first probe count. A run with a fixed pace has just that probe, and must
+                // get the same faults.
                 if paces.is_empty() {
                     abilities = found;
                 }
@@ -292,7 +297,8 @@ pub(super) fn fit(
             Succession::Missing { by_facts } if needs_successor => {
                 record_missing_successor(built);
                 if by_facts && fixed_pace.is_none() {
-                    // As a scenario of its own, this crash violates `liveness`, and gets an account and a command.
+                    // Make the probe the scenario. Its crash then violates `liveness`, so the user gets an explanation
+                    // and a command that repeats it.
                     let duration = Span(2 * PATIENCE + built.scenario.settle.0);
                     built.scenario = Scenario { duration, ..probe_scenario(&built.scenario, LONG_REIGN)? };
                     writeln!(

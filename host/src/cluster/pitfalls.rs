@@ -118,7 +118,7 @@ fn parse_validity(pem: &str) -> Option<Validity> {
     let base64: String = pem.split('-').next()?.split_whitespace().collect();
     let der = STANDARD.decode(base64).ok()?;
 
-    // The window ends after the day of the second time.
+    // 25 bytes reach to the day of the second time. The sequence has the length 0x20 if that time is after 2049.
     let bytes = der.windows(25).find(|bytes| matches!(bytes, [SEQUENCE, 0x1e | 0x20, UTC_TIME, 0x0d, ..]))?;
     let first_day = parse_day(&bytes[4..10])?;
     let last_day = if bytes[17] == UTC_TIME { parse_day(&bytes[19..])? } else { date(2049, 12, 31) };

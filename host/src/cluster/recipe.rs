@@ -1,7 +1,8 @@
 //! Reads the scenario of a cluster, applies the user's changes, and builds its nodes.
 //!
-//! `Cluster` and the command call [`Recipe::read`], which reports mistakes in the file and the flags, and then
-//! [`Recipe::build`]. The nodes are either *guests*, which are Raft nodes written for raftbox, or ordinary *programs*.
+//! The library's `Cluster` and the command line tool call [`Recipe::read`], which reports mistakes in the file and the
+//! flags, and then [`Recipe::build`]. The nodes are either *guests*, which are Raft nodes written for raftbox, or
+//! ordinary *programs*.
 //!
 //! | term | meaning |
 //! |---|---|
@@ -92,7 +93,7 @@ impl ScenarioFile {
         Ok(scenario)
     }
 
-    /// Returns the file for those who ask whether a key is the user's choice, or a default.
+    /// Returns a view of the file that tells whether the user has written a key, or has left its default.
     fn explicit_keys(&self) -> OwnFile<'_> {
         OwnFile { text: &self.text, variant: self.variant.as_deref() }
     }
@@ -290,7 +291,8 @@ impl Recipe {
         }
 
         for (key, value) in &changes.set {
-            // The name of a node's setting has no dot.
+            // A key with a dot, such as `faults.pace`, belongs to the scenario. Any other key is a setting of the
+            // nodes.
             if key.contains('.') {
                 scenario.set_key(key, value).map_err(|what| wrong(format!("--set {key}: {what}")))?;
                 flags.push(format!("--set {key}={value}"));
@@ -389,7 +391,8 @@ impl Recipe {
     }
 }
 
-/// Measures the elections of the servers. Then reads their file again for that pace, and repeats the user's changes.
+/// Measures the elections of the servers. Then reads their file again for that *pace* (the time that an election
+/// takes), and repeats the user's changes.
 fn fit_to_pace(
     built: &mut Built,
     file: &ScenarioFile,
@@ -410,7 +413,8 @@ fn fit_to_pace(
         };
         recipe.apply_changes()?;
 
-        // The times have the pace now. Without its key, a measured pace and a fixed one give the same digest.
+        // The times of the faults now reflect the pace. Removing its key gives the run the same hash, whether the pace
+        // was measured or fixed by the user.
         recipe.scenario.faults.pace = None;
         Ok(recipe.scenario)
     };

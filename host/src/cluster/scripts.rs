@@ -1,7 +1,7 @@
 //! Turns a *script*, a Raft node in JavaScript, into a WebAssembly module that raftbox can run (a *guest*).
 //!
-//! That module is the *interpreter*, a build of QuickJS, with the text of the script attached as its last section.
-//! The command can contain the interpreter. Otherwise its C code is compiled with zig at the first use.
+//! That module is the *interpreter*, a build of QuickJS, with the text of the script attached as its last section. The
+//! `raftbox` executable can contain the interpreter. Otherwise its C code is compiled with zig at the first use.
 
 use crate::Error;
 use crate::assets;
@@ -15,7 +15,8 @@ use raftbox_tools::files;
 use std::fs;
 use std::path::Path;
 
-/// A larger file is surely too long. At worst, four bytes of it become one of the script: a CR LF in UTF-16.
+/// A larger file surely exceeds the limit for a script. Decoding shrinks a file at most fourfold: CR LF in UTF-16 has
+/// four bytes, and becomes one.
 const FILE_BYTES_MAX: usize = 4 * BYTES_MAX;
 
 /// Whether a guest's path names a script.
@@ -39,7 +40,7 @@ pub(crate) fn read_guest(path: &Path, environment: &Environment) -> Result<Vec<u
     script::attach(&interpreter(environment)?, &text).map_err(|error| wrong(format!("{}: {error}", path.display())))
 }
 
-/// Returns the interpreter. Its first use builds it, unless the command contains it.
+/// Returns the interpreter. Its first use builds it, unless the executable contains it.
 pub(crate) fn interpreter(environment: &Environment) -> Result<Vec<u8>, Error> {
     available_interpreter(environment)?.ok_or_else(|| wrong(Unbuilt::NoZig.to_string()))
 }

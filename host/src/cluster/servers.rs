@@ -194,8 +194,8 @@ impl Servers {
         serde_json::json!(Vec::from_iter(self.kinds.iter().map(|kind| &kind.settings.environment))).to_string()
     }
 
-    /// Returns a cache key: the hashes and the settings of the programs. The plan and the host's files also determine a
-    /// run.
+    /// Returns a cache key: the hashes and the settings of the programs. It does not cover the scenario, the seed or
+    /// the host's files, which also determine a run.
     pub(crate) fn key(&self) -> String {
         serde_json::json!((&self.sha256, Vec::from_iter(self.kinds.iter().map(|kind| &kind.settings)))).to_string()
     }

@@ -158,7 +158,7 @@ fn client_protocol(source: &scenario::Program, client_table: &scenario::Program,
         scenario::Protocol::Http => {
             (Protocol::Http(read_or("GET /{key}"), write_or("PUT /{key} {value}"), cas), HTTP_PORT)
         }
-        // The table of an adapter must have a port.
+        // An adapter has no default port, so its table must name one.
         scenario::Protocol::Adapter => (Protocol::Adapter(adapter), 0),
     }
 }
