@@ -75,6 +75,7 @@ impl Results {
 /// A line that a client prints for a request or its result, such as `{"type": "ok", "f": "read", "value": 3}`.
 #[derive(Deserialize)]
 struct Entry {
+    /// `invoke` for a request, or `ok` for a success. Any other value counts as a failure.
     r#type: String,
     /// The kind of operation.
     f: String,

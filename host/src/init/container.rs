@@ -177,7 +177,8 @@ impl Container {
                     _ => (None, script_index + 1),
                 }
             }
-            // Without the Dockerfile, the entry point is unknown, and the words are its arguments.
+            // Otherwise the first word is the program. Without a Dockerfile it must look like a path: the entry point
+            // is unknown then, and the words could be its arguments.
             [first, ..] if !words[0].starts_with('-') && (has_image || words[0].contains('/')) => (Some(first), 1),
             _ => (None, 0),
         };
@@ -316,6 +317,7 @@ mod tests {
 
     #[test]
     fn the_program_is_found_behind_shells_and_wrappers() {
+        // The last three lines raise a question: about `rm`, about the script, and about the unknown variable.
         for (line, program, args, question_count) in [
             ("/bin/kv -a -- b", Some("kv"), "-a -- b", 0),
             ("./renamed serve", Some("renamed"), "serve", 0),

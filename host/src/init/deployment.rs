@@ -41,8 +41,9 @@ pub(crate) struct Deployment {
     pub(super) hosts: Option<Hosts>,
     /// The servers that share one table of the cluster file. The largest group is the first.
     pub(super) groups: Vec<Group>,
-    /// The name of their executable, and the builds of their Dockerfile.
+    /// The name of their executable.
     pub(super) program: Option<String>,
+    /// The commands in their Dockerfile that compile Go or Rust.
     pub(super) builds: Vec<Build>,
     /// The ports of each server that could be for clients, the likeliest first.
     pub(super) ports: Vec<Vec<u16>>,
@@ -92,7 +93,8 @@ impl Deployment {
         // Of equal ones, `max_by_key` takes the last, and the nearest file is the first.
         let best = candidates.into_iter().rev().max_by_key(Candidate::rank);
 
-        // A broken file must not leave the choice to one that is further away.
+        // An error in the nearest file is reported, because silently using another file would mislead. Other errors
+        // count only if there is no candidate.
         if let Some((file, error)) = first_error
             && (best.is_none() || *file == files[0])
         {
@@ -216,7 +218,7 @@ fn replicas(service: &Service) -> Vec<Service> {
     if service.replicas == 1 {
         return vec![service.clone()];
     }
-    // One more than the limit suffices for its error.
+    // Stop at one more than the most nodes of a cluster. That is enough to trigger the error about too many servers.
     let numbers = 1..=service.replicas.min(NODES_MAX as usize + 1);
     numbers
         .map(|number| Service { host_names: vec![format!("{}-{number}", service.name)], ..service.clone() })
@@ -324,7 +326,8 @@ fn replace_fixed_addresses(containers: &mut [Container]) -> Option<Question> {
     ))
 }
 
-/// Returns the port of the health check, the published ones, and those of the Dockerfile.
+/// Returns the port of the health check, and then the published ports. If there are none, it takes those of the
+/// Dockerfile.
 fn client_ports(Container { service, image, .. }: &Container) -> Vec<u16> {
     let port_of_url = |word: &str| word.rsplit_once(':')?.1.split('/').next()?.parse().ok();
     let words = service.health_check.iter().chain(&image.health_check).flat_map(|line| line.split([' ', '"', '\'']));

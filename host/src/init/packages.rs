@@ -62,7 +62,7 @@ pub(crate) fn required_raft_library(folder: &Path) -> Option<String> {
         version.starts_with('v').then_some(path)
     });
 
-    // The lock file also has the dependencies of a workspace's members. Unlike the members, they have a `source`.
+    // The lock file lists a workspace's members and their dependencies. Only the dependencies have a `source`.
     let read_table = |name| read(name).parse::<toml::Table>().unwrap_or_default();
     let manifest = read_table("Cargo.toml");
     let lock_file = read_table("Cargo.lock");

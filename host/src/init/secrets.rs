@@ -18,7 +18,8 @@ const STAND_IN: &str = "not-the-real-one";
 /// The words that make the name of a variable or a flag that of a secret.
 const SECRET_WORDS: [&str; 9] =
     ["apikey", "auth", "credential", "pass", "passphrase", "passwd", "password", "secret", "token"];
-/// In a key/value store, most keys are no secrets. These kinds are.
+/// The words that make a following "key" a secret, as in `API_KEY`. In a key/value store, most other keys are no
+/// secrets.
 const SECRET_KEYS: [&str; 7] = ["access", "api", "encrypt", "encryption", "master", "private", "signing"];
 
 /// Replaces each secret in the variables and the arguments. Returns the names of those variables and flags.

@@ -48,7 +48,7 @@ const PROTOCOL_PORTS: [(u16, &str); 2] = [(6379, "redis"), (2379, "etcd")];
 #[derive(Default)]
 pub(crate) struct ClusterText {
     lines: Vec<String>,
-    /// The text of each marked line, with its number from 1.
+    /// The line number, from 1, and the text of each question.
     pub(crate) questions: Vec<(usize, String)>,
 }
 
@@ -229,7 +229,7 @@ impl ClusterText {
     fn add_client(&mut self, ports: &[Vec<u16>]) {
         self.add("[client]");
 
-        // These protocols need no requests.
+        // The client knows the requests of Redis and etcd, so the user need not write any.
         let first_port = ports.iter().find_map(|ports| ports.first());
         if let Some((_, protocol)) = PROTOCOL_PORTS.iter().find(|(port, _)| Some(port) == first_port) {
             self.add(format!("protocol = \"{protocol}\"     # by its usual port; or \"http\", or an \"adapter\""));

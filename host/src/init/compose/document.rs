@@ -140,7 +140,8 @@ fn merge(under: &mut Yaml, over: Yaml) {
             for (key, value) in over {
                 match (under.get_mut(&key), key.as_str()) {
                     (Some(old), Some(name)) if COMMANDS.contains(&name) => *old = value,
-                    // Variables can be a list in one file, and a table in the other. A list takes both forms as items.
+                    // Variables can be a list in one file, and a table in the other. So both become items of a new
+                    // list, which `compose::variables` flattens.
                     (Some(old), Some("environment")) => *old = Yaml::Array(vec![old.clone(), value]),
                     (Some(old), _) => merge(old, value),
                     (None, _) => drop(under.insert(key, value)),
