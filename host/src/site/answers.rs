@@ -6,7 +6,7 @@
 //! | of a lesson's task | the run `lessons/NAME.run` |
 //! | of a challenge | its `hints` in `lessons.json`, since the last hint names the moves |
 //!
-//! The questions inside a lesson keep their answers, because its next step shows what happens.
+//! The questions inside a lesson keep their answers, because the lesson's next step reveals them anyway.
 
 use crate::Error;
 use crate::assets::outdated_page_error;

@@ -2,7 +2,8 @@
 //!
 //! An *experiment* compares scenarios, such as several election timeouts. It plots one *curve* of runs for each.
 //!
-//! `cargo web` and `site` write these files. The server of an installed command makes one when a user opens it.
+//! The results of each experiment are a JSON file. `cargo web` and `raftbox site` write these files in advance. In an
+//! installed raftbox, `raftbox serve` makes one when a user opens its experiment.
 
 use crate::Error;
 use crate::admissions::built_in;

@@ -47,8 +47,8 @@ pub(super) fn write(folder: &Path, site: &BTreeMap<String, Vec<u8>>) -> Result<(
         check_replaceable(&folder.join(path), bytes, earlier.get(path.as_str()))?;
     }
 
-    // Until the end, the list has both contents of each file. So the next command recognises them after an
-    // interruption.
+    // While the files are written, the list has the old and the new hash of each. After an interruption, the next
+    // command then recognises either content as its own.
     let new_list = String::from_iter(site.iter().map(|(path, bytes)| format!("{path} {}\n", sha256(bytes))));
     replace(&folder.join(LIST), format!("{new_list}{old_list}").as_bytes())?;
 

@@ -34,7 +34,7 @@ use std::path::{Path, PathBuf};
 pub(crate) struct Published<'a> {
     /// Its files by their paths.
     pub(crate) files: BTreeMap<String, Vec<u8>>,
-    /// The kind and the relative URL of each lesson and node that the teacher has added.
+    /// The kind (`"lesson"` or `"node"`) and the relative URL of each file that the teacher has added.
     pub(crate) own: Vec<(&'static str, String)>,
     environment: &'a Environment,
 }
@@ -155,7 +155,7 @@ impl<'a> Published<'a> {
         Ok(("lesson", format!("lesson.html#lesson={name}")))
     }
 
-    /// The same for a Raft node.
+    /// Adds the module of a Raft node, and returns its item for `self.own`.
     fn add_node(&mut self, source: &Path, name: &str) -> Result<(&'static str, String), Error> {
         let module = read_guest(source, self.environment)?;
         admit(&module, Scenario::default().arena.0, &source.display().to_string())?;
