@@ -106,7 +106,8 @@ pub(crate) fn build_go_package(
         )?;
     }
 
-    // `--schedule` can select the rules of an earlier release, so that its seeds repeat. By default, both hold.
+    // By default, both of these are true. `--schedule` can switch them off: it selects the rules of an earlier release,
+    // so that the seeds of that release repeat.
     let isolates_tests = flags.is_steady();
     let imitates_go_test = flags.tests_overlap();
 

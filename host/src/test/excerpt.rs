@@ -121,6 +121,7 @@ mod tests {
 
         let story = Vec::from_iter(race.into_iter().chain((0..34).flat_map(|_| interruption(8, [9, 9]))));
         let Excerpt { steps, omitted_interruptions, races } = Excerpt::of(&story).unwrap();
+        // Of 35 interruptions, the race and the last three are shown, with three steps each.
         assert_eq!((steps.len(), omitted_interruptions, races), (12, 31, 1));
         let start = Vec::from_iter(steps[..3].iter().map(|step| (step.task, step.object, step.skipped)));
         assert_eq!(start, [(1, Some(1), 1), (2, Some(1), 3), (1, Some(1), 1)]);

@@ -65,7 +65,7 @@ impl IsolatedTests {
         Some(test.pattern.clone())
     }
 
-    /// Returns the pattern of a test, if the program has no other one today.
+    /// Returns the pattern of a test, if it is the only test of the program.
     pub(super) fn pattern_of_only_test(&self, name: &str) -> Option<String> {
         match self.tests.as_slice() {
             [test] if test.name == name => Some(test.pattern.clone()),
@@ -73,7 +73,7 @@ impl IsolatedTests {
         }
     }
 
-    /// Whether a seed also runs all tests in one instance, after they have passed alone in a total of `elapsed_nanos`.
+    /// Whether a seed also runs all tests in one instance, after they have passed alone in a total of `elapsed`.
     ///
     /// Only in one instance can parallel tests overlap, a test disturb a later one, and `-timeout` apply to the total.
     pub(super) fn needs_shared_rerun(&self, seed: u64, elapsed: Nanos, settings: &Settings) -> bool {

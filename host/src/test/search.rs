@@ -119,6 +119,7 @@ impl Runner {
         observer: RunObserver<'_>,
     ) -> Result<Outcome, Abort> {
         let (listener, chunks) = mpsc::channel();
+        // `Some(0)` keeps the written files, but no bytes of removed ones.
         let settings = Settings { output_listener: Some(listener), keeps_files: Some(0), ..self.settings() };
         let has_isolated_go_tests = matches!(self.isolation, Isolation::PerGoTest(_));
 
@@ -190,6 +191,7 @@ impl OutcomeBuilder {
         outcome.events += run.clock_reads;
         outcome.failures.extend(failures);
 
+        // Each assertion has two counts: how often it was evaluated, and how often it was true.
         for (name, counts) in &run.assertions {
             let total = outcome.tally.properties.entry(name.clone()).or_default();
             *total = [total[0] + counts[0], total[1] + counts[1]];

@@ -98,7 +98,7 @@ impl Runner {
     }
 }
 
-/// Returns the plan of a run that reports where it was interrupted. Without a `choice`, the seed draws the points.
+/// Returns the options for a run that reports where it was interrupted. Without a `choice`, the seed draws the points.
 fn plan_that_lists_points(choice: Option<Choice>) -> InterruptOptions {
     InterruptOptions { choice, lists_points: true, ..InterruptOptions::default() }
 }
