@@ -21,7 +21,8 @@ const FILES_MAX: u64 = 256 << 20;
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Head {
-    /// The parts are its guests. For programs they are those of a run file.
+    /// For Raft nodes written for raftbox (*guests*), the parts are their modules. For ordinary programs, they are the
+    /// modules and then the host's state, as in a saved run.
     Cluster {
         scenario: Box<stored::Scenario>,
         seed: Option<u64>,

@@ -10,7 +10,7 @@ use std::time::Duration;
 /// Whether builds write lines to the error output. The command does, and the library stays silent.
 static LOGS_BUILDS: AtomicBool = AtomicBool::new(false);
 
-/// Lets all later builds of this process write such lines.
+/// Lets all later builds of this process write progress lines to the error output.
 #[cfg(feature = "cli")]
 pub(crate) fn log_builds() {
     LOGS_BUILDS.store(true, Ordering::Relaxed);
@@ -40,7 +40,7 @@ impl LineSchedule {
     }
 }
 
-/// A build after a small edit ends before the first line.
+/// The first line comes after 5 s, so a build after a small edit prints none.
 const BUILD_LINES: LineSchedule = LineSchedule::in_seconds(5, 60);
 
 /// One phase can contain another. This gives each spinner its own line.

@@ -39,7 +39,8 @@ impl ProbedNodes {
         let modules = counters.iter().map(LineCounter::probed_module);
         let modules: Vec<_> = modules.collect::<Result<_, _>>().map_err(convert)?;
 
-        // Each rebuilt module has its index among all programs or guests, and the table in which its probes count.
+        // For each rebuilt module, pair its index among all programs or guests with the table that records its reached
+        // probes.
         let hits = Vec::from_iter(rebuild.replaced_kinds.iter().copied().zip(counters.iter().map(LineCounter::hits)));
 
         match (rebuild.compile)(&Vec::from_iter(modules.iter().map(Vec::as_slice)))? {

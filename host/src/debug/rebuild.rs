@@ -48,7 +48,8 @@ pub(crate) fn can_open(nodes: &Nodes, scenario: &Scenario) -> bool {
     }
 }
 
-/// An *adapter*, the user's glue between the built-in client and an API, has sources. But it gets no probes.
+/// Whether a program has sources that get probes. An *adapter*, the user's glue between the built-in client and an API,
+/// has sources but is excluded.
 fn is_built_from_source(program: &Program) -> bool {
     !program.is_adapter() && program.sources().next().is_some_and(|(kind, _)| kind != Source::Wasm)
 }
