@@ -10,8 +10,8 @@
 //! | `raftbox-ar` | `zig ar` |
 //! | `raftbox-ld` | Rust's linker |
 //!
-//! C code is compiled as for Unix, with threads, because its code for WASI differs from production. There, SQLite has
-//! no WAL, and its lock outlives a crash. aws-lc has no mutexes.
+//! C code is compiled as for Unix, with threads, because its variant for WASI differs from production. For WASI, SQLite
+//! has no WAL, and its lock outlives a crash. aws-lc has no mutexes.
 //!
 //! The wrapper is compiled from this file without cargo, so it uses only the standard library.
 
@@ -34,8 +34,8 @@ pub(crate) const NO_CXX: &str = "needs C++, and raftbox builds only C code";
 pub(crate) const AVOID_ADVICE: &str = "To do without a crate in raftbox, move your dependency to \
     `[target.'cfg(not(target_env = \"p2\"))'.dependencies]`, and put its uses under the same `cfg`";
 
-/// The flags before those of a build script. zig would remove assertions, and WASI's headers hide what it only
-/// emulates.
+/// The flags before those of a build script. `-UNDEBUG` keeps the assertions that zig would remove. The macros
+/// `_WASI_EMULATED_*` reveal functions that WASI only emulates, and that its headers otherwise hide.
 const LEADING_FLAGS: &str = "cc --target=wasm32-wasi -matomics -mbulk-memory -pthread -UNDEBUG -U__wasi__ -D__unix__ -D__unix \
     -D_WASI_EMULATED_MMAN -D_WASI_EMULATED_SIGNAL -D_WASI_EMULATED_GETPID -D_WASI_EMULATED_PROCESS_CLOCKS";
 /// Compiler errors that are switched off, because code that compiles on Linux causes them. WASI's headers declare fewer

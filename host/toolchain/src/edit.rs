@@ -145,7 +145,8 @@ pub(crate) fn files_below(folder: &Path) -> Vec<PathBuf> {
 mod tests {
     use super::*;
 
-    /// Edits a folder with the file `a.go`. Returns the changed texts, or the reason of the first miss.
+    /// Applies edits to a folder whose only file, `a.go`, has the lines `a` and `b a`. Returns the changed texts joined
+    /// by `|`, or the reason of the first miss. In a new text, `$0` stands for the old one.
     fn edited(text: &str) -> Result<String, String> {
         let folder = tempfile::tempdir().unwrap();
         write_if_changed(&folder.path().join("a.go"), "a\nb a").unwrap();

@@ -76,7 +76,7 @@ struct Condition<'a> {
 /// Edits that apply whole or not at all.
 #[derive(Debug)]
 pub(crate) struct Group<'a> {
-    /// The thing that it gives to programs. It follows the word "without" in messages.
+    /// The feature that the group provides. It follows the word "without" in messages.
     pub(crate) purpose: &'a str,
     is_essential: bool,
     pub(crate) edits: Vec<Edit<'a>>,
@@ -87,7 +87,7 @@ pub(crate) struct Group<'a> {
 pub struct Miss {
     /// Its file and line, such as `tokio.edits:7`.
     pub location: String,
-    /// The thing that it does not find.
+    /// Why it does not fit, such as a missing file or text.
     pub reason: String,
     /// The feature that builds lose. `None` if the edit is essential.
     pub lost_feature: Option<String>,
@@ -258,7 +258,8 @@ fn split_word(line: &str) -> (&str, &str) {
 mod tests {
     use super::*;
 
-    /// Edits one text. It has the target `text`, and each verb replaces.
+    /// An editor of a single string, with the version 1.9.0. It treats every verb as a replacement, whatever the target
+    /// is.
     #[derive(Clone)]
     struct Text(String);
 
