@@ -19,7 +19,7 @@ fn raftbox(args: &[&str]) -> (String, i32) {
 fn c_code_runs_as_on_linux_or_has_a_clear_end() {
     // Another thread could map the page that a test has just unmapped.
     let (plain, code) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--", "--test-threads=1"]));
-    assert!(code == 0 && plain.contains("8 passed"), "{plain}");
+    assert!(code == 0 && plain.contains("9 passed"), "{plain}");
 
     let folder = tempfile::tempdir().unwrap();
     let ledger = folder.path().join("ledger").display().to_string();

@@ -112,6 +112,8 @@ macro_rules! define {
                 allow_preemption(&mut caller, $action).await?;
                 let (mut memory, process) = memory_and_process(&mut caller);
                 let result = $file::$name(process, &mut memory, $($arg),*);
+                // A mapping is a copy in the program's memory, so it does not see a truncation by itself.
+                process.refresh_mmaps(&mut memory);
                 super::census::note_new_descriptor(&mut caller);
                 to_errno(result, caller.data_mut())
             })

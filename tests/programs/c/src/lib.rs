@@ -53,6 +53,19 @@ fn rust_maps_a_file() {
 }
 
 #[test]
+fn rust_shrinks_a_mapped_file() {
+    let [file, _] = open_twice("shrink");
+    file.write_all_at(b"plum", 100).unwrap();
+    // SAFETY: Only this test has the file.
+    let mapped = unsafe { memmap2::Mmap::map(&file) }.unwrap();
+    assert_eq!(&mapped[100..], b"plum");
+
+    file.set_len(50).unwrap();
+    file.set_len(104).unwrap();
+    assert_eq!(&mapped[100..], [0; 4]);
+}
+
+#[test]
 fn c_sees_rights() {
     check_rights();
 }
