@@ -27,7 +27,7 @@ Examples:
   raftbox workshop class --format json > grades.jsonl
       save the results, with one line of JSON for each script
 
-A raftbox that was built from source needs the compiler zig for its first check, and says how to install it.";
+If you built raftbox from source, its first check needs the compiler zig.";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
