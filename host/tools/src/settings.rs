@@ -1,5 +1,5 @@
-//! Checks whether nodes accept the settings of a scenario. A guest halts at its first boot if it does not know a
-//! setting, and then every seed would fail.
+//! Checks whether nodes accept the settings of a scenario. A *guest*, the WebAssembly module of a node, halts at its
+//! first boot if it does not know a setting, and then every seed would fail.
 
 use raftbox_event::trace::Keep;
 use raftbox_event::{Effect, Event, NodeId};
@@ -20,7 +20,7 @@ pub fn refused<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Option
     let mut halt_reasons: BTreeMap<NodeId, String> = BTreeMap::new();
     let mut goes_on = true;
 
-    // All nodes boot at time 0, except the spare nodes that large steps add later.
+    // All nodes boot at time 0, except the spare nodes that later steps add to the cluster.
     while goes_on && simulation.record().trace.at() == 0 {
         goes_on = simulation.step(|observed| {
             if let Event::Effect(Effect::Halted { node, reason, .. }) = observed.event {

@@ -1,10 +1,11 @@
-//! Share links: a plan and a position in its run, as a text that fits after the `#` of a URL.
+//! Share links: a plan (a scenario, a seed and the user's steps) and a position in its run, as a text that fits after
+//! the `#` of a URL.
 //!
-//! A [`ShareLink`] is encoded in a compact binary form, and written with the 64 characters that a URL does not
-//! escape. It contains the name of a built-in scenario. For any other scenario, it contains the differences from its
-//! profile in TOML, and the steps in the same form as interventions. So 100 interventions fit into less than 2,000
-//! characters. The first byte is the version, and the last bytes are a checksum. So raftbox can distinguish an
-//! incomplete link from one of a newer version. Numbers and lengths have a variable size:
+//! A [`ShareLink`] is encoded in a compact binary form, and written with the 64 characters that a URL does not escape.
+//! It contains the name of a built-in scenario. For any other scenario, it contains the differences from its *profile*
+//! (the built-in scenario that gives its defaults) in TOML, and the steps in the same form as interventions. So 100
+//! interventions fit into less than 2,000 characters. The first byte is the version, and the last bytes are a checksum.
+//! So raftbox can distinguish an incomplete link from one of a newer version. Numbers and lengths have a variable size:
 //!
 //! ```text
 //! format       1 byte
@@ -20,8 +21,8 @@
 //! Scenarios and profiles change between releases. So a link also contains a hash of its scenario. raftbox looks for
 //! this hash in the scenarios of this version and of all [releases](raftbox_scenario::compat::kept_releases). It begins
 //! with the release that had the guest of the link, because the hash does not cover descriptions and expectations. A
-//! link does not contain the guest. It has the first bytes of the guest's hash and of the run's digest, so raftbox can
-//! check whether the run is the same.
+//! link does not contain the *guest*, the WebAssembly module of the nodes. It has the first bytes of the guest's hash
+//! and of the run's digest, so raftbox can check whether the run is the same.
 //!
 //! `compat/formats.rs` describes the links of earlier releases.
 
@@ -102,7 +103,7 @@ pub enum Broken {
     Letter {
         /// The character.
         letter: char,
-        /// Its place, from 1.
+        /// Its position in the link, from 1.
         place: usize,
     },
     /// The link has a newer format.

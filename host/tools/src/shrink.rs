@@ -13,7 +13,7 @@
 //! - It replaces the random requests of clients with steps, and removes those that are not needed.
 //!
 //! If many steps are left, it also tries each change with other seeds. Busy clients send thousands of messages, and
-//! each removed step changes the random delays of all later ones. So even a step without a use can seem necessary.
+//! each removed step changes the random delays of all later ones. So even an irrelevant step can seem necessary.
 //!
 //! A *large step* is a whole exchange, such as "S2 wins an election". A *walk* draws large steps at random. It becomes
 //! a *row*, the explicit list of them. A *wrong step* breaks a rule of Raft. If the wrong step of a row leads to
@@ -95,6 +95,7 @@ impl Shrunk {
     /// Whether clients still send random requests, because the violation disappears without them.
     #[must_use]
     pub fn makes_up(&self) -> bool {
+        // A client's first operation only opens its session, so 1 means no random requests.
         self.plan.scenario.clients.operations != 1
     }
 
@@ -127,7 +128,7 @@ pub enum ShrinkError {
 #[doc(hidden)]
 pub type Progress<'a> = &'a mut dyn FnMut(&Shrunk, bool);
 
-/// The engine of a thread, and that of the reference, if there is one.
+/// The engine of a thread, and that of the reference guest, if there is one.
 #[doc(hidden)]
 pub type Engines<E> = (Rc<E>, Option<Rc<E>>);
 
@@ -144,7 +145,7 @@ struct Shrinker<'a, 'b, E> {
     /// The smallest failing plan so far. Each change starts from it.
     best: Shrunk,
     best_violation_at: Micros,
-    /// No result has a later violation.
+    /// The time of the violation in the original run. A trial that fails later is rejected.
     original_violation_at: Micros,
     progress: Progress<'a>,
     /// Ends the search when it is true.
@@ -158,7 +159,8 @@ const READABLE_STEPS_MAX: usize = 4;
 /// The number of other seeds to try with each change.
 const OTHER_SEEDS: usize = 8;
 
-/// Returns the header of a smaller plan, whose nodes run the same guests or the first ones of them.
+/// Returns the header of a smaller plan, with only those guests of `header` that the plan still uses. These are always
+/// the first ones.
 #[must_use]
 pub fn shrunk_header(header: &Header, plan: Plan) -> Header {
     let count = if plan.scenario.has_programs() { header.guests.len() } else { plan.scenario.guests().len() };
@@ -204,8 +206,9 @@ pub fn shrink_on<E: Engine<Turn> + 'static>(
     })
 }
 
-/// Like [`shrink_until`], but tries only the allowed plans, and stops when its trials have had `causes_max` causes.
-/// That limit needs neither a clock nor a second thread, so it also works in a browser.
+/// Like [`shrink_until`], but tries only the allowed plans, and stops when its trials have processed `causes_max`
+/// *causes*: inputs of the simulation, such as a delivery or a timer. That limit needs neither a clock nor a second
+/// thread, so it also works in a browser.
 pub(crate) fn shrink_within<E: Engine<Turn>>(
     engine: &Rc<E>,
     header: &Header,
@@ -214,7 +217,8 @@ pub(crate) fn shrink_within<E: Engine<Turn>>(
     causes_max: u64,
     progress: Progress<'_>,
 ) -> Result<Option<Shrunk>, ShrinkError> {
-    // A trial asks after each cause whether it is dropped.
+    // After each cause, a trial calls a function to ask whether it should stop. `count_cause` is that function, so it
+    // sees all causes. It ends the search through `is_exhausted`.
     let is_exhausted = AtomicBool::new(false);
     let causes = Cell::new(0);
     let count_cause = || {
@@ -253,8 +257,8 @@ fn shrink_with<E: Engine<Turn>>(
     };
     let mut walk = record_walk(Rc::clone(&engine), header, violation.event)?;
 
-    // A trial must meet each condition that the original meets. `violation` may lack its caveats, so another run
-    // finds out whether the original keeps the property's assumptions.
+    // If the original run keeps the property's assumptions, such as honest disks, each trial must keep them too.
+    // `violation` may not say whether it does, so a second run finds that out.
     let strict =
         WantedViolation { keeps_assumptions: true, known: requested.known, ..WantedViolation::like(&violation) };
     let keeps_assumptions = scenario.has_large_steps() && find_in_original(&engine, &strict)?.is_some();
@@ -275,7 +279,7 @@ fn shrink_with<E: Engine<Turn>>(
         goal = harm;
     }
 
-    // Turn chance into steps. Those of the walk directly follow the scenario's own.
+    // Replace the random faults with steps. The steps of the walk directly follow the scenario's own.
     let has_requests = !scenario.has_programs() && !scenario.has_large_steps();
     let request_count = if has_requests { asked::requests(Rc::clone(&engine), header)?.len() } else { 0 };
     let mut explicit_plan = materialize_run(Rc::clone(&engine), header)?;

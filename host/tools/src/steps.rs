@@ -8,6 +8,8 @@
 //! S2  follower      term 2  [snapshot@40 1×7] 2
 //! ```
 //!
+//! A log lists the term of each entry, with the committed ones in brackets. `1×7` is seven entries of term 1.
+//!
 //! A *wrong step* is a violation of a rule for single steps, such as a second vote in one term. A run can go on from
 //! there to its *harm*, the first violation of any other kind, such as a lost entry.
 
@@ -41,7 +43,7 @@ pub struct Row {
     pub miss: Option<String>,
     /// Each node that has started, with its configuration if it has noted one.
     pub nodes: Vec<(NodeId, Node, Option<Members>)>,
-    /// In a run that goes on from a wrong step to its harm, those of the two that happen in this step.
+    /// The wrong step and its harm, as far as they happen in this step. It is empty if the run has no such pair.
     pub violations: Vec<Breach>,
 }
 
@@ -51,7 +53,8 @@ pub(crate) fn run_to_harm<E: Engine<Turn>>(simulation: &mut Simulation<E>) -> Re
     while simulation.step_in_chain().is_some() {
         let record = simulation.record();
         if let Some(harm) = record.checkers.first_breach() {
-            // Only a ruling has the caveats.
+            // Return the copy from the rulings, the verdicts on the whole run. Only that copy has the caveats, such as
+            // a broken assumption.
             let rulings = record.rulings();
             let mut breaches = rulings.iter().filter_map(Ruling::breach);
             return Ok(breaches.find(|breach| breach.property == harm.property).cloned());
@@ -132,7 +135,7 @@ pub fn follow<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Vec<Row
 /// The states and the configurations that the nodes have reported so far.
 struct ClusterState {
     nodes: Nodes,
-    /// From S1 on.
+    /// The configuration of each node. Index 0 is S1.
     members: Vec<Option<Members>>,
 }
 

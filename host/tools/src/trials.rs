@@ -106,6 +106,7 @@ mod tests {
         for threads in [1, 2, 5] {
             let start = || -> Runner<'_, u32, u32> {
                 Box::new(|number, is_dropped| {
+                    // The caller stops at 40. Trial 41 ends only when it is dropped, so the test hangs otherwise.
                     while number == 41 && !is_dropped() {
                         std::thread::yield_now();
                     }

@@ -1,13 +1,15 @@
-//! The workshop, in which people write Raft as a script. The page and `raftbox workshop` both use this code.
+//! The workshop, in which people write Raft as a script. The web page and `raftbox workshop` both use this code.
 //!
 //! A [`Stage`] is a task with a list of runs, and a script passes it if it passes each run. A caller takes these steps:
 //!
-//! 1. [`Stage::runs`] returns the plans, first the short ones that test a single rule.
+//! 1. [`Stage::runs`] returns the *plans*, each a scenario with a seed, first the short ones that test a single rule.
 //! 2. [`judge()`] runs one plan up to its first failure, and returns a [`Verdict`].
-//! 3. [`shrink()`] looks for a smaller run with that failure. This takes longer, so the caller shows the finding first.
+//! 3. [`shrink()`] looks for a smaller run with that failure. This takes longer, so the caller first shows the
+//! [`Finding`], which explains the failure.
 //!
-//! A plan lists the properties of later stages as `known`, and has its goals as `expect` steps. So a link needs no
-//! stage file for these. The judge finds the rules that a run tests by its name and its steps.
+//! A plan accepts violations of the properties of later stages, as `known` failures, and has its goals as `expect`
+//! steps. So a shared link can repeat a run without the stage's file. The judge identifies a run by its name and its
+//! steps, and then knows which rules it tests.
 //!
 //! | file | contents |
 //! |---|---|

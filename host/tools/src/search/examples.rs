@@ -1,4 +1,4 @@
-//! Chooses the seeds of a finished search that the command saves, explains and shrinks.
+//! Chooses the seeds of a finished search that `raftbox` saves, explains and shrinks.
 //!
 //! Each of these needs more runs, and one bug fails many seeds. So a few examples stand for all failures with the same
 //! *cause*. The terms:

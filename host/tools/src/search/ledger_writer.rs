@@ -160,6 +160,7 @@ impl LedgerContent {
             last_lines.insert(line.entry.seed, if is_outdated { None } else { Some(line_text) });
         }
 
+        // `held` has the seeds that have passed.
         seeds.held.retain(|seed| match last_lines.get(seed) {
             Some(line_text) => line_text.is_some(),
             // The seed has passed under the name that the run had in an earlier release.
@@ -179,8 +180,8 @@ impl LedgerContent {
     }
 }
 
-/// Returns the summary of a search that has no program to run, and adds it to a ledger. A merge then reports no
-/// earlier results.
+/// Returns the summary of a search that has no program to run, and adds it to a ledger. A merge then reports this
+/// search, and not an earlier one.
 ///
 /// # Errors
 /// If the ledger cannot be written.
@@ -282,7 +283,7 @@ impl LedgerWriter {
     /// Ends the ledger of this search. Fails if any of its lines could not be written.
     ///
     /// Two cases need a last line without a result. If no seed ran, a merge would otherwise report the search before
-    /// this one. And the end of a budget excuses the missing seeds.
+    /// this one. If the time budget ran out, a merge must know that the missing seeds are no error.
     pub(super) fn finish(mut self, summary: &Summary) -> Result<(), Error> {
         let used_budget = summary.stopped == Some(Stop::Budget);
         if summary.seeds == 0 || used_budget {

@@ -252,7 +252,8 @@ fn unstarted_programs<'a>(subjects: &[Merged<'a>]) -> Vec<Merged<'a>> {
     unstarted
 }
 
-/// Adds the values of a comparison that are in no ledger, because their command was killed before their first result.
+/// Adds an empty subject for each value of `--compare`, such as `nodes=3`, that is in no ledger. That happens if the
+/// command was killed before the first result for that value.
 fn add_unstarted_values(subjects: &mut Vec<Merged<'_>>) {
     for index in 0..subjects.len() {
         let labels = subjects[index].about.comparison.clone();

@@ -1,6 +1,7 @@
 //! Finds the shard of a search that this process should run, if a job scheduler has started it as one task of an array.
 //!
-//! Each scheduler names the task in environment variables. All of these mean shard 3 of 4:
+//! A *shard* is one machine's share of the seeds. Each scheduler names the task in environment variables. All of these
+//! mean shard 3 of 4:
 //!
 //! ```text
 //! Slurm        SLURM_ARRAY_TASK_ID=2, with _MIN=0, _MAX=3 and _COUNT=4
@@ -72,7 +73,7 @@ fn shard_at(index: u64, count: Option<u64>) -> Result<Shard, String> {
 
 /// Returns the shard of this process, and says so in `notes`.
 pub fn of_this_process(seeds: &Range<u64>, notes: &mut dyn Write) -> (u64, u64) {
-    // A single seed has no shards, so that each task can repeat it.
+    // A single seed is not divided into shards, so a command that reproduces it works in any task.
     if seeds.end.saturating_sub(seeds.start) <= 1 {
         return ALL_SEEDS;
     }
@@ -101,6 +102,8 @@ pub fn fill(path: &Path, (index, _): (u64, u64)) -> PathBuf {
 mod tests {
     use super::*;
 
+    /// Takes `NAME=value` pairs, in which `~` stands for `SLURM_ARRAY_TASK_`. Returns `None` outside an array, and
+    /// `Some(None)` for a task whose shard is unknown.
     fn shard(variables: &str) -> Option<Option<(u64, u64)>> {
         let variables = variables.replace('~', "SLURM_ARRAY_TASK_");
         let value =
@@ -114,10 +117,12 @@ mod tests {
             ("~ID=1 ~MIN=1 ~MAX=4 ~COUNT=4", Some((1, 4))),
             ("~ID=3 ~MIN=0 ~MAX=3 ~COUNT=4", Some((4, 4))),
             ("~ID=15 ~MIN=10 ~MAX=20 ~COUNT=3 ~STEP=5", Some((2, 3))),
+            // Three IDs from 1 to 9 have gaps.
             ("~ID=2 ~MIN=1 ~MAX=9 ~COUNT=3", None),
             ("AWS_BATCH_JOB_ARRAY_INDEX=0 AWS_BATCH_JOB_ARRAY_SIZE=8", Some((1, 8))),
             ("AWS_BATCH_JOB_ARRAY_INDEX=7 RAFTBOX_SHARDS=8", Some((8, 8))),
             ("JOB_COMPLETION_INDEX=2 RAFTBOX_SHARDS=3", Some((3, 3))),
+            // The index is out of range. In the next row, the number of shards is missing.
             ("JOB_COMPLETION_INDEX=3 RAFTBOX_SHARDS=3", None),
             ("JOB_COMPLETION_INDEX=0", None),
         ] {

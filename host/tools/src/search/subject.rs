@@ -1,8 +1,8 @@
 //! The *subject* of a search: the cluster or the test whose seeds it runs.
 //!
-//! A search knows nothing about guests, programs or tests. Each of them provides a [`Searchable`], a set of callbacks.
-//! An engine, which executes the nodes, cannot move between threads. So each thread of the search creates its own
-//! [`Worker`], and calls it for one seed after the other.
+//! A search knows nothing about guests (Raft nodes written for raftbox), ordinary programs or tests. Each of them
+//! provides a [`Searchable`], a set of callbacks. An engine, which executes the nodes, cannot move between threads. So
+//! each thread of the search creates its own [`Worker`], and calls it for one seed after the other.
 //!
 //! [`About`] describes the search. The *ledger*, the file with the result of each seed, stores that description. So
 //! `raftbox merge` can print a report without the subject.
@@ -55,8 +55,8 @@ pub struct Searchable<'a> {
     pub inputs: Option<Box<dyn Inputs + 'a>>,
     /// Creates the worker of a thread, which runs each seed twice or not.
     pub create_worker: CreateWorker<'a>,
-    /// Receives the number of seeds that have started, and the number that will probably follow. Programs choose their
-    /// compiler by it.
+    /// Receives the number of seeds that have started, and the number that will probably follow. The engine of programs
+    /// uses them to choose its WebAssembly compiler.
     pub forecast: Option<Forecast<'a>>,
     /// Describes the run of a seed.
     pub describe_run: Box<dyn Fn(u64) -> Result<String, Abort> + 'a>,
@@ -74,7 +74,8 @@ impl<'a> Searchable<'a> {
 
     /// Returns a worker that runs a cluster, and checks its properties. `interrupted` ends a run without a result.
     ///
-    /// For a kept file, each outcome also says whether its run has reached the situation.
+    /// A *kept file* is a saved regression test, and its `kept_goal` is to judge a property in a certain situation.
+    /// With such a goal, each outcome also says whether its run has reached that situation.
     ///
     /// # Errors
     /// If `create_engine` fails.

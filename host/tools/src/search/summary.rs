@@ -1,7 +1,7 @@
 //! The results of all seeds of a search, and the conclusion from them.
 //!
-//! A running search or a merge of ledgers fills a [`Summary`] seed by seed. The command derives its report and its exit
-//! code from it, and `Search::check` its panic message.
+//! A running search or a merge of *ledgers*, the files with each seed's result, fills a [`Summary`] seed by seed. The
+//! `raftbox` command derives its report and its exit code from it, and `Search::check` its panic message.
 //!
 //! One bug fails many seeds, so the summary groups failures by their *cause*. A failure without an event is no
 //! violation: it stands for a property that could not be decided.

@@ -28,6 +28,7 @@ pub(super) fn scenario_with_requests<E: Engine<Turn>>(
 ) -> Result<Option<Scenario>, Abort> {
     let scenario = &header.plan.scenario;
     let requests_a_key = |step: &Step| matches!(&step.act, Act::Request(_, ask, _) if !ask.key.is_empty());
+    // With 1 operation, a client only opens its session, and sends no random request.
     if scenario.clients.operations == 1 || scenario.step.iter().any(requests_a_key) {
         return Ok(None);
     }
@@ -38,7 +39,7 @@ pub(super) fn scenario_with_requests<E: Engine<Turn>>(
     }
 
     let mut explicit = scenario.clone();
-    // The first operation of a client opens its session.
+    // Keep only that first operation.
     explicit.clients.operations = 1;
     explicit.step.extend(steps);
     Ok(Some(explicit))

@@ -28,11 +28,11 @@ use std::cmp::Ordering;
 use std::ops::Range;
 use std::rc::Rc;
 
-/// Limits the passes with many candidates: the rows whose pairs are all tried, and the start that an election replaces.
+/// Limits two expensive passes. `remove_pair` skips longer rows, and `replace_start` replaces fewer steps than this.
 const EXHAUSTIVE_STEPS_MAX: usize = 24;
 /// A row with more steps is also tried with other seeds.
 const SHORT_ROW_MAX: usize = 12;
-/// A smaller cluster cannot spare a node for its majority.
+/// The fewest nodes to keep. In a smaller cluster, a majority needs every node.
 const NODES_MIN: u32 = 3;
 /// This number of consecutive redeliveries is a flood.
 const FLOOD_MIN: usize = 3;
@@ -191,7 +191,7 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
         Ok(self.scenario().nodes < count_before)
     }
 
-    /// Replaces as many of the first steps as possible by one election. They often only bring a leader about.
+    /// Replaces as many of the first steps as possible by one election. Often their only purpose is to elect a leader.
     fn replace_start(&mut self) -> Result<bool, Abort> {
         let mut candidates = Vec::new();
         for step_count in (2..self.best.len().min(EXHAUSTIVE_STEPS_MAX)).rev() {

@@ -24,7 +24,8 @@ pub fn materialized(plan: &Plan) -> Plan {
     materialize_with_delay(plan, 0)
 }
 
-/// Does the same as [`materialized`], also if the random faults wait for a fact, or for the cluster's setup.
+/// Does the same as [`materialized`], but also handles random faults that wait for the cluster's setup, or for a
+/// *fact*: a condition on the cluster's state.
 pub(crate) fn materialize_run<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Plan, Abort> {
     let scenario = &header.plan.scenario;
     if scenario.faults.once.is_none() && scenario.setup_machine().is_none() {
@@ -75,11 +76,12 @@ fn remove_expectations(scenario: &mut Scenario) {
 /// Returns the keys of `[faults]` that steps cannot replace.
 fn remaining_faults(scenario: &Scenario, delay: Micros) -> Faults {
     let Faults { from, until, core, sites, budget, .. } = scenario.faults.clone();
-    // The large step `replace` reads this key.
+    // The step `replace` reads this key, so it stays if the scenario can have such a step.
     let unsafe_replace = scenario.faults.unsafe_replace && scenario.has_large_steps();
 
-    // Failpoints and `admin` keep their window. The result waits for no fact, so the window moves by the delay, unless
-    // it still waits for the setup. An `until` of 0 means the end of the run.
+    // Failpoints and the client's `admin` requests stay random, so they still need the window `from..until`. The new
+    // plan no longer waits for a fact, so the window moves by the delay. A plan with a setup still waits for that, so
+    // its window stays. An `until` of 0 means the end of the run.
     let shift = if scenario.setup.is_some() { 0 } else { delay };
     let from = Span(from.0 + shift);
     let until = if until.0 == 0 { until } else { Span(until.0 + shift) };

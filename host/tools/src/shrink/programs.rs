@@ -153,6 +153,8 @@ mod tests {
         let text = String::from_iter(steps.map(|when| format!("[[step]]\n{when}\ndo = 'heal'\n")));
         let steps = Scenario::read("a", &text, None).unwrap().step;
         let miss = |place| Miss { origin: Origin::Scenario, place, was_tried: true, why: String::new() };
+        // Steps 0, 1, 3 and 4 are idle. Step 1 stays, because step 2 waits for it with `then`. Step 3 goes, because
+        // only the idle step 4 waits for it.
         assert_eq!(without_idle(&steps, &[0, 1, 3, 4].map(miss)), [1, 2, 5].map(|place| steps[place].clone()));
     }
 }

@@ -36,7 +36,7 @@ fn network() -> Vec<Change> {
         Box::new(|scenario| scenario.network.corrupt = Ratio::NEVER),
         Box::new(|scenario| scenario.network.spike = Ratio::NEVER),
         Box::new(|scenario| (scenario.network.bandwidth, scenario.network.queue) = (Size(0), Size(0))),
-        // Delays without a use get their default, too.
+        // Reset the delay of each fault that never happens.
         Box::new(move |scenario| {
             let network = &mut scenario.network;
             if network.reorder == Ratio::NEVER {
@@ -52,7 +52,8 @@ fn network() -> Vec<Change> {
     ]
 }
 
-/// Returns changes that remove the settings of nodes, also those that seeds draw, all of them or one by one.
+/// Returns changes that remove the settings of nodes, including those that each seed picks at random. The first change
+/// removes all of them, and each further change removes one.
 pub(super) fn settings(scenario: &Scenario) -> Vec<Change> {
     let remove_setting = |name: &String| -> Change {
         let name = name.clone();

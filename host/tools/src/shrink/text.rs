@@ -116,6 +116,7 @@ fn comment(text: &str) -> String {
 /// Returns comments about the nodes that raftbox heals at the end, and the fate of the other nodes. The seed selects
 /// both, so the keys of the file do not show them.
 fn describe_healing(plan: &Plan) -> String {
+    // The *core* is the majority of nodes that raftbox heals.
     let core = core(plan);
     let mut text = comment(&format!(
         "When the fault window ends, raftbox heals only {}; \"core\" and the seed select these nodes.",

@@ -63,7 +63,7 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
         self.try_change(&sort_steps_by_time)?;
         self.try_values(&[SECOND / 10, SECOND / 2, SECOND, 2 * SECOND, 5 * SECOND], move_earlier)?;
 
-        // The time after the last step is the least important.
+        // End the run as soon after the last step as the violation allows.
         let last_step_at = times(self.scenario()).and_then(|times| times.into_iter().max()).unwrap_or(0);
         let end_after_last_step = |scenario: &mut Scenario, slack: u64| {
             scenario.duration = scenario.duration.min(Span((last_step_at + slack).next_multiple_of(slack)));

@@ -39,13 +39,14 @@ pub(crate) struct WantedViolation {
     pub(crate) is_within_row: bool,
     /// Whether the run must keep the assumptions of the property.
     pub(crate) keeps_assumptions: bool,
-    /// The property that must fail after it, within the row. [`find_violation`] then returns that later violation.
+    /// The *harm*: a second property that must fail after this violation, within the row. [`find_violation`] then
+    /// returns that later violation.
     pub(crate) harm: Option<String>,
 }
 
 /// The reason why [`WantedViolation::run_until_found`] has returned.
 pub(crate) enum TrialEnd {
-    /// More steps are of no use. An interrupted run has no violation.
+    /// The run need not go on. The value is `None` if it has no such violation, or was interrupted.
     Decided(Option<Box<Breach>>),
     /// No checker has reported the violation in time. The rulings may have it, and the run can go on.
     PastDeadline,

@@ -77,7 +77,7 @@ impl Finding {
         let marked = account.marked_stack().to_vec();
         let mut finding = Self { stack: marked, is_violation: true, ..Self::new(trial, account) };
 
-        // An error has its own line, and its run may be too costly to repeat.
+        // An error of the script already names its line. `Lines::record` would repeat the run, which may be slow.
         if breach.kind == BreachKind::Trap && !finding.stack.is_empty() {
             return Ok(finding);
         }
@@ -194,7 +194,7 @@ impl Finding {
         }
     }
 
-    /// Marks the place of a missing step. The step that has shown the harm is innocent then.
+    /// Marks the place of a missing step. The step at which the failure became visible is not at fault then.
     fn point_at_duty(&mut self, lines: &Lines<'_>, missed: &MissedDuty) {
         self.stack = lines.of_duty(missed);
         let function = self.stack.first().map_or(entry_point(missed.duty), |frame| &frame.function);

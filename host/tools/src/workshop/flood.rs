@@ -10,7 +10,7 @@ use raftbox_observe::source::{Frame, Stack};
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// The name in place of a property if a run exceeds a limit.
+/// The name that a failure has instead of a property's name, if its run exceeds a limit.
 pub(super) const FLOOD: &str = "flood";
 
 /// The rule that these limits stand for.
@@ -19,7 +19,7 @@ pub(super) const FLOOD_RULE: &str = "A server sends a message or starts a timer 
 const SECOND: Micros = 1_000_000;
 const MESSAGES_MAX: usize = 10_000;
 const MEBIBYTES_MAX: usize = 16;
-/// Nine servers can tick once in each millisecond, also with fast clocks.
+/// The most timers that may fire. It lets nine servers tick once in each millisecond, even with fast clocks.
 const ALARMS_MAX: usize = 20_000;
 
 /// The limit that a run has exceeded.
@@ -51,9 +51,10 @@ pub(super) struct FloodMeter {
     messages: usize,
     bytes: usize,
     alarms: usize,
-    /// The last note of this turn that names source lines.
+    /// The encoded call stack that the script's interpreter has last reported while it handles the current input.
     location: Vec<u8>,
-    /// The bytes that each location has sent. Requests are longer than replies, so in an echo they count more.
+    /// The bytes that each location has sent. Requests are longer than replies, so if each causes the other, the line
+    /// that sends the requests has the most.
     bytes_by_location: BTreeMap<Vec<u8>, usize>,
     /// The last location that has changed the timers, in any second.
     timer_location: Vec<u8>,

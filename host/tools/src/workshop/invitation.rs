@@ -15,7 +15,7 @@ struct File {
     invitation: Vec<Template>,
 }
 
-/// An invitation without a script.
+/// An entry of `invitations.toml`: an invitation that is not yet tied to a line of a script.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Template {

@@ -59,7 +59,7 @@ pub fn judge_until<E: Engine<Turn>>(
         verdict => return Ok(verdict),
     };
 
-    // Any other plan, such as that of an old link, stands for itself.
+    // A plan that belongs to no stage, such as that of an old link, gets only one attempt.
     let further_attempts = if judge.run.is_some() { ATTEMPTS_MAX - 1 } else { 0 };
     for attempt in 0..further_attempts {
         let mut header = with_more_time(header);
@@ -78,6 +78,7 @@ pub fn judge_until<E: Engine<Turn>>(
 
 struct Judge<'a, E> {
     engine: &'a Rc<E>,
+    /// The stage's definition of this run. `None` if the plan belongs to no stage.
     run: Option<&'static Run>,
     check_deadline: &'a dyn Fn() -> Result<(), Abort>,
 }
@@ -154,7 +155,8 @@ impl<E: Engine<Turn>> Judge<'_, E> {
 
     /// Checks the reaction to the last message of a run, and the effect of that message on the election timer.
     fn check_reaction(&self, trial: &Trial<E>, situation: Situation) -> Result<(), Objection> {
-        // Only a reply to an old request has a later term. A script that sends none never has to handle one.
+        // This situation needs a reply to one of the script's own requests. If the last step found no such reply to
+        // deliver, the script never has to handle one.
         let scenario = &trial.header.plan.scenario;
         if situation == Situation::LaterReply && trial.failed_steps().any(|(number, _)| number == scenario.step.len()) {
             return Ok(());

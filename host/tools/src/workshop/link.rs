@@ -1,7 +1,8 @@
 //! Workshop links: a script and its run, as a text that fits after `workshop.html#`. `docs/formats.md` has the bytes.
 //!
-//! The run is a [share link](crate::share_link) with its whole scenario, so it depends on no stage and no profile.
-//! The interpreter is too large for a link. So the link has its hash, and each release keeps its interpreter.
+//! The run is a [share link](crate::share_link) with its whole scenario, so it depends on no stage and no profile. The
+//! interpreter, which runs the script, is too large for a link. So the link has its hash, and each release keeps its
+//! interpreter.
 
 use crate::share_link::{Broken, Written, decode_base64, within_limit};
 use base64::Engine as _;
@@ -97,7 +98,7 @@ impl WorkshopLink {
         self.release().map_or(InterpreterChoice::Unknown, InterpreterChoice::Kept)
     }
 
-    /// Returns the first release that has kept its interpreter.
+    /// Returns the first release that has kept the interpreter of this link.
     #[must_use]
     pub fn release(&self) -> Option<&'static Release> {
         let is_its_own = |(name, sha256): &(String, String)| name == "interpreter" && *sha256 == self.interpreter;
@@ -157,6 +158,7 @@ mod tests {
         assert_eq!(decode_bytes(&[2]), Err(Broken::Unknown("its workshop format 2".into())));
 
         let script = " ".repeat(UNPACKED_BYTES_MAX);
+        // The two zeros are the lengths of an empty interpreter hash and an empty stage.
         let mut bytes = vec![FORMAT, 0, 0];
         script.pack(&mut bytes);
         assert_eq!(decode_bytes(&bytes), Err(Broken::Damaged));

@@ -50,7 +50,7 @@ impl Rule {
         Self::StoreEntries,
     ];
 
-    /// Returns its name, which stands in the place of a property.
+    /// Returns its name, which a failure shows instead of the name of a property.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -105,7 +105,8 @@ pub(super) struct WrongStep {
     /// The arrival of the message that has led to it, if there is one.
     pub(super) arrival: Option<EventRef>,
     pub(super) sentence: String,
-    /// The steps of its account, the wrong one first. Without any, the account follows the events back.
+    /// The steps of its account, the wrong one first. If the list is empty, the account is derived from the events that
+    /// led to the step.
     pub(super) steps: Vec<(EventRef, String)>,
 }
 

@@ -63,7 +63,8 @@ impl<'a> NodeSteps<'a> {
         }
     }
 
-    /// Returns the steps in which the script reads its last message. With an inbox, they are in a later turn.
+    /// Returns the steps in which the script reads its last message. If the script queues its messages, these steps are
+    /// in a later turn.
     pub(super) fn reads(&self) -> impl Iterator<Item = &'a Record> {
         let (arrival_turn, message_number) = match self.last_message() {
             Some(&Record { turn, action: Action::Receive { number, .. }, .. }) => (turn, number),
@@ -108,7 +109,7 @@ impl<'a> NodeSteps<'a> {
             as_leader.clone().rfind(|record| matches!(record.action, Action::Send { peer: to, .. } if to == peer));
         match (timer_start, request.map(|request| request.stack())) {
             (Some(start), _) => start.stack(),
-            // The innermost function sends only one message.
+            // The innermost function sends only one message, so the loop belongs in its caller.
             (None, Some(stack)) => stack[usize::from(stack.len() > 1)..].to_vec(),
             (None, None) => election.stack(),
         }

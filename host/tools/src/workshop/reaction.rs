@@ -128,7 +128,8 @@ impl<'a> Reaction<'a> {
         })
     }
 
-    /// Returns the first mistake of the server. The properties have already found a vote or a success that does harm.
+    /// Returns the first mistake of the server. A vote or an acknowledgement that is unsafe needs no check here,
+    /// because the properties have already found it.
     pub(super) fn check(&self, situation: Situation) -> Result<(), Mistake> {
         match situation {
             Situation::OldCandidate | Situation::OldLeader => self.check_old_request(situation)?,
@@ -146,8 +147,8 @@ impl<'a> Reaction<'a> {
         Ok(())
     }
 
-    /// Whether a follower stays in its term. It may do so for a while after it has heard from a leader (paper, 6), and
-    /// some scripts count a start as that.
+    /// Whether a follower ignores a candidate's request, and stays in its term. It may do so for a while after it has
+    /// heard from a leader (section 6 of the paper). Some scripts also do so after they start.
     fn ignores_candidate(&self) -> bool {
         let is_from_candidate = matches!(self.message.kind, MessageKind::RequestVote { .. });
         let has_followed = matches!(self.next_role(), Some((Role::Follower, ..)));

@@ -3,7 +3,8 @@
 //! A trial of the workshop passes each event to [`RequestChecker`]. That learns the states and the messages from the
 //! *notes*, in which the interpreter reports them.
 //!
-//! A receiver trusts these fields. So the harm of a wrong one shows much later, and in the receiver's innocent lines.
+//! A receiver trusts the fields of a request. So a wrong field would otherwise show much later, and in lines of the
+//! receiver that are correct.
 
 use super::mistake::{Rule, WrongStep};
 use super::transcript::send_after;
@@ -74,7 +75,8 @@ impl RequestChecker {
         Some(WrongStep::new(Rule::StoreEntries, node, observed.moment(), sentence))
     }
 
-    /// Whether a node can have led a term in this boot. It notes only the last role of a handler.
+    /// Whether a node can have led a term in this boot. Being a candidate is enough, because the interpreter reports
+    /// only the role that a node has at the end of a handler.
     fn has_campaigned(&self, node: NodeId, term: u64) -> bool {
         self.states_since(node, term)
             .any(|state| state.term == term && matches!(state.role, Some(Role::Candidate | Role::Leader)))

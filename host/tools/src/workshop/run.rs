@@ -57,7 +57,7 @@ pub(super) struct Run {
 struct LastMessage {
     from: String,
     to: String,
-    /// It is the first one on its link in the step with this number.
+    /// The number of the step that has sent the message. It is the first message from `from` to `to` in that step.
     step: i64,
     situation: Situation,
 }
@@ -102,7 +102,8 @@ impl Run {
             scenario.step.iter().filter(|step| matches!(step.act, Act::Large(Large::Lead(..)))).count();
         scenario.duration.0 += TIME_FOR_NEW_LEADER.0 * election_count.saturating_sub(1) as u64;
 
-        // The table `[expect]` would excuse a script that never commits, as a guest that lacks this kind of note.
+        // The goals become steps. The table `[expect]` would excuse a script that never commits, because it would
+        // assume that this node does not report commits.
         let when = time_of_goals(&scenario);
         scenario.step.extend(self.goals.iter().map(|goal| Step { when: when.clone(), act: Act::Expect(goal.clone()) }));
 

@@ -14,7 +14,8 @@ use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
 use std::rc::Rc;
 
-/// The most causes in all trials of one [`shrink()`] together. That is some seconds of work.
+/// The most *causes* (inputs of the simulation, such as a delivery or a timer) in all trial runs of one [`shrink()`].
+/// That is some seconds of work.
 const SHRINK_CAUSES_MAX: u64 = 100_000;
 
 /// No stage asks a script to work in a smaller cluster, so it could fail there for another reason.
@@ -31,7 +32,8 @@ pub fn shrink<E: Engine<Turn>>(
     finding: &Finding,
     progress: &mut dyn FnMut(u64, usize),
 ) -> Result<Option<Finding>, Abort> {
-    // The other findings belong to their whole run, and each trial of a flood would take as long as the limit allows.
+    // Only the violation of a property can be shrunk. The workshop's own rules need the whole run. For a flood of
+    // messages, each trial would run until it reaches the limit.
     let breach = match &finding.account {
         Some(account) if finding.is_violation => &account.breach,
         _ => return Ok(None),

@@ -21,10 +21,11 @@ const ACCESS_NOTE: u32 = OWN_KINDS | 0x7262_0003;
 pub(super) struct Record {
     pub(super) node: NodeId,
     pub(super) moment: EventRef,
-    /// The number of causes so far. Unlike the number of an event, it does not depend on `note_accesses`.
+    /// The number of inputs, such as messages and timers, that the run has had so far. The trace calls them *causes*.
+    /// Unlike the number of an event, it does not depend on `note_accesses`.
     pub(super) turn: u64,
     pub(super) action: Action,
-    /// The note with its source lines.
+    /// The encoded call stack of the script at this step.
     location: Vec<u8>,
 }
 
@@ -196,6 +197,7 @@ impl Reader {
         let NotedMessage { node, peer, is_sent, message } = NotedMessage::of(observed)?;
         let state = self.nodes.get(node)?;
         if is_sent {
+            // `hard` is the durable term and vote.
             return Some(Action::Send { peer, message, saved_term: state.hard.0 });
         }
 

@@ -108,7 +108,7 @@ impl<E: Engine<Turn>> Trial<E> {
         failures(&self.header.plan.scenario, Some(&goals), &rulings, self.last_moment().event)
     }
 
-    /// Whether the servers have run with their own timers for long enough at the end that an open duty is missed.
+    /// Whether the servers have run freely for so long at the end that a duty which is still open counts as missed.
     pub(super) fn has_run_freely(&self) -> bool {
         self.timers_held_until + LONG_WAIT < self.header.plan.scenario.duration.0
     }
