@@ -1,4 +1,4 @@
-//! Builds the built-in guest: see `raftbox-guest-build`.
+//! Builds the built-in Raft node as a WebAssembly module, a *guest*. `raftbox-guest-build` does the work.
 //!
 //! The sources are those of the checkout. A package of this crate has copies of them in `sources`.
 
@@ -54,7 +54,7 @@ fn add_sources(folder: &Path, path: &str, files: &mut Vec<(String, String)>) -> 
     Ok(())
 }
 
-/// A folder or a name that cargo tells every build script.
+/// Returns the path in an environment variable that cargo sets for every build script.
 fn variable(name: &str) -> PathBuf {
     env::var_os(name).expect("cargo sets it for every build script").into()
 }

@@ -1,4 +1,4 @@
-//! The flags by which guests are built: they make the bytes independent of where anything lies.
+//! The compiler flags for *guests*, the WebAssembly modules of nodes. They keep local paths out of the module.
 
 use crate::TARGET;
 use crate::link::LINK_ARGS;
@@ -8,8 +8,10 @@ use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
-/// The flags, in cargo's encoding. Given this way they also replace any in a configuration file. `dependencies` has the
-/// folder of each, and its name with its version. `link_args` override the usual ones.
+/// Returns the value of `CARGO_ENCODED_RUSTFLAGS`, which also overrides the flags in cargo's configuration files.
+///
+/// `dependencies` has the folder of each dependency, and its `name-version`. `link_args` override the usual arguments
+/// of the linker.
 pub(crate) fn flags(
     folder: &Path,
     rustc: &Rustc,
@@ -40,13 +42,13 @@ pub(crate) fn flags(
     for argument in LINK_ARGS.into_iter().chain(link_args.iter().map(String::as_str)) {
         flag(&format!("-Clink-arg={argument}"));
     }
-    // What a broken node leaves unused is part of what is broken.
+    // A node with a deliberate bug can leave code unused, so warnings are off.
     flag(&"-Awarnings");
     flags
 }
 
-/// Checks that there is a standard library for the target of guests, and adds it if rustup is there. The folder can select a
-/// toolchain.
+/// Checks that there is a standard library for the target of guests, and adds it if rustup is there. rustup runs in
+/// `folder`, which can select a toolchain.
 pub(crate) fn require_target(rustc: &Rustc, folder: &Path) -> Result<(), String> {
     let library = rustc.sysroot.join("lib/rustlib").join(TARGET).join("lib");
     if library.exists() {

@@ -1,9 +1,11 @@
-//! Builds guests for wasm: the built-in node, broken variants of it, and the interpreter of scripts.
+//! Builds *guests*, the WebAssembly modules that run as nodes: the built-in node, variants of it with deliberate bugs,
+//! and the interpreter of scripts.
 //!
-//! The hash of a guest is part of every run's digest. So its bytes must depend on the sources and the compiler alone, and not
-//! on where the sources lie, how the outer build is set, or where cargo gets its packages. For that, [`build`] copies the
-//! sources into a workspace of their own, with its own profile and exact versions of its dependencies, and runs a cargo
-//! there. Panic messages carry paths; each of them is replaced by a name that is the same everywhere.
+//! The hash of a guest is part of every run's digest. So its bytes must depend on the sources and the compiler alone,
+//! and not on the location of the sources, the settings of the outer build, or where cargo gets its packages. For that,
+//! [`build`] copies the sources into a workspace of their own, with its own profile and exact versions of its
+//! dependencies, and runs a cargo there. Panic messages carry paths; each of them is replaced by a name that is the
+//! same everywhere.
 //!
 //! | file | purpose |
 //! |---|---|
@@ -30,7 +32,8 @@ pub use workspace::{abi_manifest, lock_file};
 /// The target of guests.
 pub const TARGET: &str = "wasm32-unknown-unknown";
 
-/// The variable with the target folder of an outer build. The page has a folder of its own, but shares the built-in node.
+/// The variable with the target folder of an outer build. The web page is built in a folder of its own, but shares the
+/// built-in node.
 pub const OUTER_TARGET_DIR: &str = "RAFTBOX_OUTER_TARGET_DIR";
 
 /// Where the sources of the node are.
@@ -43,7 +46,7 @@ pub struct Sources {
 }
 
 impl Sources {
-    /// Those of a checkout.
+    /// Returns the sources in a checkout of raftbox.
     #[must_use]
     pub fn of_checkout(checkout: &Path) -> Self {
         let node_guest = checkout.join("node-guest");
@@ -60,8 +63,8 @@ pub struct Guest<'a> {
     pub files: BTreeMap<String, String>,
 }
 
-/// The target folder of the build whose build script has this `OUT_DIR`: what is built there is shared by all of its profiles
-/// and targets.
+/// Returns the target folder of the build whose build script has this `OUT_DIR`. All profiles and targets of that build
+/// share this folder.
 ///
 /// # Panics
 /// If that is no `OUT_DIR`.
@@ -84,7 +87,7 @@ pub fn require_target(folder: &Path) -> Result<(), String> {
     flags::require_target(&Rustc::new(&env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()), folder)?, folder)
 }
 
-/// The file that [`build`] makes of a guest in that folder.
+/// Returns the path of the module that [`build`] writes for the guest `name` in `folder`.
 #[must_use]
 pub fn file(folder: &Path, name: &str) -> PathBuf {
     folder.join("target").join(TARGET).join("guest").join(format!("guest_{name}.wasm"))

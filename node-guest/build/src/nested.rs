@@ -1,10 +1,10 @@
-//! A cargo within cargo: its environment says nothing of how the outer build is set.
+//! Starts cargo from inside another build, without the environment variables that configure that outer build.
 
 use std::env;
 use std::ffi::OsStr;
 use std::process::Command;
 
-/// What the outer build says to cargo and rustc that is no business of the guest's.
+/// The variables of the outer build that must not affect the inner one.
 const REMOVED: [&str; 12] = [
     "RUSTFLAGS",
     "RUSTDOCFLAGS",
@@ -20,8 +20,8 @@ const REMOVED: [&str; 12] = [
     "OPT_LEVEL",
 ];
 
-/// Of the variables that start with `CARGO_`, those that stay: where cargo keeps and gets its packages, how many jobs
-/// run at once, and how it prints. All others tell how to build, which is what must not get through.
+/// The prefixes of the `CARGO` variables that stay. They say where cargo keeps and gets its packages, how many jobs run
+/// at once, and how it prints. All others could change the output, so they are removed.
 const KEPT: [&str; 8] = [
     "CARGO_HOME",
     "CARGO_MAKEFLAGS",
@@ -33,7 +33,8 @@ const KEPT: [&str; 8] = [
     "CARGO_TERM_",
 ];
 
-/// That cargo, without what the outer build put into its environment, and without incremental builds, which give other bytes.
+/// Returns a command for `cargo` without the settings of the outer build. It also turns off incremental builds, which
+/// give other bytes.
 #[must_use]
 pub fn nested_cargo(cargo: &OsStr) -> Command {
     let mut cargo = Command::new(cargo);

@@ -1,4 +1,5 @@
-//! Builds the *interpreter*, the guest that runs a Raft in JavaScript. Its sources are in `node-guest/interpreter`.
+//! Builds the *interpreter*, the WebAssembly module (a *guest*) that runs a Raft in JavaScript. Its sources are in
+//! `node-guest/interpreter`.
 //!
 //! QuickJS comes from the crate `rquickjs-sys`, with a C library for WebAssembly. Cargo only downloads that crate, and
 //! zig compiles its C. As for all guests, the bytes depend only on the sources and the versions of the compilers.
@@ -40,7 +41,8 @@ const C_FLAGS: &str = "cc -c -target wasm32-freestanding -mcpu=generic+bulk_memo
     -DNDEBUG -D_GNU_SOURCE -DEMSCRIPTEN -DFE_DOWNWARD=0 -DFE_UPWARD=0 \
     -Iquickjs -Ivendor/wasi-libc/include -Iwasm-shim/include";
 
-/// The stack of a script in `glue.c`, and 64 KiB for the functions that do not check it.
+/// The size of the module's stack: the limit that `glue.c` gives a script, plus 64 KiB for the functions that do not
+/// check that limit.
 const STACK_BYTES: u32 = 320 << 10;
 
 macro_rules! sources {

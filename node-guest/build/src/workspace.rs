@@ -1,4 +1,6 @@
-//! The workspace in which guests are built: copies of all sources, and manifests that leave nothing open.
+//! Writes the cargo workspace in which a *guest*, the WebAssembly module of a node, is built.
+//!
+//! It has copies of all sources, and manifests that fix every setting, so that the module is the same on every machine.
 
 use crate::{Guest, Sources, TARGET, nested};
 use std::collections::BTreeMap;
@@ -12,10 +14,10 @@ const HASH: &str = "xxhash-rust = { version = \"0.8\", features = [\"xxh3\", \"x
 const ALLOCATOR: &str = "\n[target.'cfg(target_arch = \"wasm32\")'.dependencies]\n\
                          dlmalloc = { version = \"0.2\", default-features = false }\n";
 
-/// The lock file of the workspace, but for the guests, which cargo adds.
+/// The lock file of the workspace, without the guests, which cargo adds.
 const LOCK: &str = include_str!("guest.lock");
 
-/// Every setting that a profile has. What is left open here, a user's cargo configuration could fill in.
+/// Returns the profile `guest`. It sets every key, because a user's cargo configuration could fill in a missing one.
 fn profile() -> String {
     // Level 3 is no faster, and adds 5 KB to the page's download.
     let each = "opt-level = 2\ncodegen-units = 1\ndebug = false\nstrip = true\noverflow-checks = true\ndebug-assertions = false\n";
@@ -43,8 +45,8 @@ pub fn abi_manifest() -> String {
     )
 }
 
-/// The lock file of a crate that contains this copy, and needs nothing else. With it, the first build asks no registry for
-/// versions.
+/// The lock file of a crate that contains a copy of `raftbox-abi`, and needs nothing else. With it, the first build
+/// asks no registry for versions.
 #[must_use]
 pub fn lock_file(name: &str, version: &str) -> String {
     let lock = LOCK.replace("version = \"0.0.0\"", concat!("version = \"", env!("CARGO_PKG_VERSION"), "\""));
@@ -89,7 +91,7 @@ pub(crate) fn write_manifests(folder: &Path, name: &str, other_members: &[&str])
     if lock.exists() { Ok(()) } else { fs::write(lock, LOCK) }
 }
 
-/// Writes a file, unless it is there already: cargo goes by the time of files.
+/// Writes a file, unless it already has this content. A new modification time would make cargo rebuild.
 pub(crate) fn write_if_new(path: &Path, bytes: &[u8]) -> io::Result<()> {
     if fs::read(path).is_ok_and(|there| there == bytes) {
         return Ok(());
@@ -113,7 +115,8 @@ fn copy(from: &Path, to: &Path, prefix: &str, texts: &BTreeMap<String, String>) 
     Ok(())
 }
 
-/// Where the sources of each dependency are, and its name with its version: in a registry's folder, a mirror's, or a vendored one.
+/// Returns the source folder of each dependency, and its `name-version`. The folder can be that of a registry, of a
+/// mirror, or a vendored one. Cargo runs in `place`, and uses the configuration there.
 pub(crate) fn dependencies(cargo: &OsStr, manifest: &Path, place: &Path) -> Result<Vec<(PathBuf, String)>, String> {
     let mut ask = nested::nested_cargo(cargo);
     ask.current_dir(place)
@@ -147,7 +150,8 @@ fn packages(metadata: &str) -> Vec<(PathBuf, String)> {
     found
 }
 
-/// The value of a JSON string that starts here; of escapes it has those of paths alone.
+/// Returns the value of a JSON string, given the text after its opening quote. It handles only the escapes that paths
+/// need, such as `\\`.
 fn string(text: &str) -> String {
     let mut value = String::new();
     let mut letters = text.chars();

@@ -5,7 +5,7 @@ use std::process::Command;
 
 /// The variable with the path of zig.
 pub const VARIABLE: &str = "RAFTBOX_ZIG";
-/// Its value for no zig.
+/// The value of that variable that turns zig off.
 const OFF: &str = "off";
 /// The commands that start zig after its usual installations.
 const COMMANDS: [&[&str]; 3] = [&["zig"], &["python-zig"], &["python3", "-m", "ziglang"]];

@@ -1,12 +1,15 @@
-//! Broken nodes: each a small patch of the built-in one, with a bug that real Rafts had. They share one build, which `merge`
-//! prepares, and are guests like any other.
+//! Builds the *broken nodes*, or mutants. Each is a small patch of the built-in Raft node, with a bug that real Rafts
+//! had.
 //!
-//! A file `node-guest/mutants/NAME.patch` begins with lines that say what is broken, where that was seen, which property it is
-//! expected to break, in which scenario, and with which seed it is known to; then comes a diff of `node-guest`.
+//! They share one build, which `merge` prepares. Each result is an ordinary *guest*: a WebAssembly module that runs as
+//! a node.
 //!
-//! A broken node is built when a scenario names it, so the product contains only the correct one. The command builds it
-//! in its checkout; the page loads it when somebody opens the scenario. The header of a run has its hash, as for any
-//! guest.
+//! A file `node-guest/mutants/NAME.patch` begins with the lines `about`, `seen`, `property`, `scenario` and `seed`,
+//! each as `key: value`. An empty line and a diff of `node-guest` follow.
+//!
+//! A broken node is built when a scenario names it, so the product contains only the correct one. The `raftbox` command
+//! builds it in its checkout. The web page loads it when somebody opens the scenario. The header of a run has its hash,
+//! as for any guest.
 
 mod merge;
 
@@ -28,13 +31,13 @@ pub struct Mutant {
     pub about: String,
     /// Which real Rafts had it.
     pub seen: String,
-    /// The property that it is expected to break; `none`, if it is only otherwise.
+    /// The property that it is expected to violate, or `none` if the patch changes the behaviour without violating one.
     pub property: String,
-    /// In which scenario.
+    /// The scenario in which it violates that property.
     pub scenario: String,
-    /// A seed by which it does.
+    /// A seed that shows the violation.
     pub seed: u64,
-    /// The files that differ from the built-in node's, by their path in `node-guest`, and what they are.
+    /// The files that differ from the built-in node's, by their path in `node-guest`, with their patched texts.
     pub files: BTreeMap<String, String>,
 }
 
@@ -52,7 +55,7 @@ pub fn here() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the package lies in node-guest/mutants")
 }
 
-/// All that are in a checkout, in the order of their names.
+/// Returns all broken nodes of a checkout, in the order of their names.
 ///
 /// # Errors
 /// The first patch that cannot be read, or does not apply.
@@ -102,10 +105,11 @@ pub fn target_dir(checkout: &Path) -> PathBuf {
     target.unwrap_or_else(|| checkout.join("target"))
 }
 
-/// Builds those of these names, or all, for wasm, in a checkout that has these mutants; the bytes of each, by name.
+/// Builds the broken nodes with these `names`, or all for `None`, and returns the module of each by its name. `mutants`
+/// lists the broken nodes of the checkout.
 ///
 /// # Errors
-/// If there is none of a name, they do not build, or cannot be written.
+/// If a name is unknown, the build fails, or a file cannot be written.
 pub fn build(checkout: &Path, mutants: &[Mutant], names: Option<&[&str]>) -> Result<BTreeMap<String, Vec<u8>>, String> {
     let known: Vec<&str> = mutants.iter().map(|mutant| mutant.name.as_str()).collect();
     let names = names.unwrap_or(&known);

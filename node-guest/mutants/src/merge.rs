@@ -1,7 +1,8 @@
 //! Merges the patches of all broken nodes into the sources of one module, so that they need one build.
 //!
-//! Each patched function gets a copy for each patch, and a *switch* in the module's data selects the copies of one node. For example,
-//! `vote_forgotten` changes `become_follower`. If that node has the number 43, the function begins like this:
+//! A *broken node* is the built-in Raft node with a patch that adds a bug. Each patched function gets a copy for each
+//! patch, and a *switch* in the module's data selects the copies of one node. For example, `vote_forgotten` changes
+//! `become_follower`. If that node has the number 43, the function begins like this:
 //!
 //! ```text
 //! fn become_follower(..) { if crate::broken_node() == 43 { return include!("node.vote_forgotten.377.rs"); }
@@ -158,6 +159,7 @@ pub(crate) fn merge_file(
             if edited == lines[body.clone()] {
                 continue;
             }
+            // Empty lines pad the copy, so that its lines have the same numbers as in the original file.
             let copy = format!("{{{}{}\n}}\n", "\n".repeat(body.start), edited.join("\n"));
             let copy_path = format!("{}.{node}.{}.rs", path.trim_end_matches(".rs"), body.start);
             let file_name = copy_path.rsplit('/').next().unwrap_or_default();
@@ -199,6 +201,7 @@ mod tests {
 
     #[test]
     fn a_change_that_would_reach_other_nodes_is_refused() {
+        // Each case is the old text, the new text, and the line that the error names.
         let changes = [("x: u8", "x: u16", 2), ("new()", "new(x: u8)", 4), ("pub fn", "const B: u8 = 1;\npub fn", 4)];
         for (old, new, line) in changes {
             let error = merged(ORIGINAL, &ORIGINAL.replace(old, new)).unwrap_err();
