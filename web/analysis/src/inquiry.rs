@@ -61,7 +61,8 @@ impl Inquiry {
         let plan = file.header().plan;
         let breach = match failure.first() {
             None => None,
-            // The page has only the words of a violation by programs, because this module judges them.
+            // For programs, the page passes only the text of the violation. This module has their checkers, so it finds
+            // the violation again.
             Some(_) if plan.scenario.has_programs() => {
                 let rulings = JudgedRun::from_program_run(&plan, file.events()).rulings;
                 rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event).cloned()
@@ -93,6 +94,7 @@ impl Inquiry {
     ///
     /// # Errors
     /// If `findings` is not an account in JSON.
+    // "The command" is `raftbox` on the command line. It can explain a failure with more runs than the page makes.
     pub fn adopt(&mut self, findings: &[u8]) -> Result<bool, JsError> {
         let findings: Value = serde_json::from_slice(findings)?;
         let seed = self.file.header().plan.seed;

@@ -9,7 +9,7 @@
 //! | `programs` | judges a recorded run of ordinary programs |
 //! | `scope` | lists the faults and checks that a run has had |
 //!
-//! The *gate* (`raftbox_sim::gate`) checks guests here as it does in the command, and with the same errors. The
+//! The *gate* (`raftbox_sim::gate`) checks guests here as it does on the command line, and with the same errors. The
 //! built-in guest has passed it during the build. The gate also writes the memory size, `arena`, into the module. So
 //! the page keeps the original of a user's guest, and calls the gate again for a scenario with another size.
 

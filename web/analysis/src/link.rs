@@ -42,7 +42,8 @@ impl Linked {
             return Ok(Self { written, guests });
         }
 
-        // It has a guest that the scenario names, too. The digest will show whether that is the same one.
+        // If the scenario names its guest, the site has that one too. The digest of the run will show whether it is the
+        // same build.
         let names_its_guest = link.plan.scenario.guests().first().is_some_and(Option::is_some);
         if !names_its_guest {
             return Err(JsError::new(

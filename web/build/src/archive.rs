@@ -1,7 +1,7 @@
 //! Packs files into one archive, which `raftbox::scenario::release::archive` reads.
 //!
-//! The command embeds the page in this form. An archive is compressed as a whole with Brotli. It has one line of JSON
-//! with the name and the length of each file, and then their contents:
+//! The `raftbox` command embeds the web page in this form. An archive is compressed as a whole with Brotli. It has one
+//! line of JSON with the name and the length of each file, and then their contents:
 //!
 //! ```text
 //! [["a.txt",2],["b/c.txt",3]]

@@ -1,7 +1,9 @@
-//! Builds the code of the page: its WebAssembly modules with their JavaScript, the static files, and the manual.
+//! Builds the code of raftbox's web application, the *page*: its WebAssembly modules with their JavaScript, the static
+//! files, and the manual.
 //!
-//! It needs only cargo and crates, and downloads no tool. It does not use the library `raftbox`, so
-//! `cargo install --features full` need not compile that a second time. The command adds the page's data itself.
+//! It needs only cargo and crates, and downloads no tool. It does not use the library `raftbox`, so `cargo install
+//! --features full` need not compile that a second time. The `raftbox` command adds the page's data, such as its
+//! scenarios, itself.
 //!
 //! | file | purpose |
 //! |---|---|

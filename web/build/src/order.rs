@@ -272,6 +272,8 @@ mod tests {
             (func $d (result i32) call $a)
             (func $e (result i32) call $b))"#;
         let (constants, _, elements) = read(&ordered(&wat::parse_str(module).unwrap()).unwrap());
+        // `$b` merges into `$a`, and then `$e` into `$d`. `$c` stays, because its type differs. The 0 after the
+        // constants is the call of `$a`.
         assert_eq!((constants, elements), (vec![7, 7, 0], vec![0, 0, 1, 2, 2]));
     }
 

@@ -1,4 +1,4 @@
-//! `cargo web`: builds the page into `web/dist`, and prints how large it is.
+//! `cargo web`: builds raftbox's web application, the *page*, into `web/dist`, and prints how large it is.
 //!
 //! | command | result |
 //! |---|---|

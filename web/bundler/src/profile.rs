@@ -78,7 +78,7 @@ fn cargo_optimised(args: &[&str], target: &Path, variables: &[(&str, OsString)])
 
 /// Builds the command, and passes rustc an `option` with a path for [`PACKAGES`].
 fn build_with_flag(args: &[&str], target: &Path, option: &str, path: &Path) -> Result<()> {
-    // Cargo does not see the flag, so it would take the packages for unchanged.
+    // Cargo does not see the flag, so it would not rebuild the packages. Clean them first.
     let mut clean = vec!["clean", "--release"];
     for package in PACKAGES {
         clean.extend(["--package", package]);
@@ -101,7 +101,7 @@ pub fn build_command(args: &[&str], target: &Path) -> Result<()> {
         return cargo_optimised(args, target, &[]);
     };
 
-    // The settings are part of the names of functions, so both builds need them.
+    // These settings affect the symbol names, by which the profile finds functions. So both builds need them.
     let args = &[args, &WHOLE_PROGRAM].concat();
     let counts = target.join("profile");
     if counts.exists() {

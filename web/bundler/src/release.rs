@@ -2,7 +2,7 @@
 //!
 //! [`keep`] stores this version's scenarios and *guests* (Raft nodes as WebAssembly modules) in the repository. Its
 //! links and run files refer to those, and later versions must still open them. [`dist`] writes an archive with the
-//! command, for users without Rust, and the packages of all crates.
+//! `raftbox` command, for users without Rust, and the packages of all crates.
 
 use crate::profile;
 use anyhow::{Context as _, Error, Result, ensure};

@@ -1,8 +1,8 @@
 //! Runs *guests*, Raft nodes as WebAssembly modules, with the browser's own WebAssembly API.
 //!
-//! [`Browser`] implements the simulator's [`Engine`], as wasmtime does in the command. `engine.js` makes the calls that
-//! Rust cannot. A browser allows little more than a hundred memories, and frees them late. So each module has a pool of
-//! instances: a dropped node returns its instance, and the next node resets it in place.
+//! [`Browser`] implements the simulator's [`Engine`], as wasmtime does on the command line. `engine.js` makes the calls
+//! that Rust cannot. A browser allows little more than a hundred memories, and frees them late. So each module has a
+//! pool of instances: a dropped node returns its instance, and the next node resets it in place.
 //!
 //! **A turn** is one call into a guest. The guest calls back through its *imports*, which are exports of the page's
 //! module, so no JavaScript runs in between. They reach the simulator (the *host*, a [`Turn`]) through [`CONTEXT`]:

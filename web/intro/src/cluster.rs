@@ -48,6 +48,7 @@ const SYNC_TIME: Micros = SECOND / 50;
 /// The bounds of the election timeout of a node that has already campaigned.
 const REPEATED_TIMEOUT: (Micros, Micros) = (7 * SECOND, 12 * SECOND);
 
+/// The settings of each node, with times in microseconds. The election timeout is 50 minutes, so it never ends.
 const SETTINGS: &str = "arena=1048576\nheartbeat=1500000\nelection_min=3000000000\nelection_max=3000000001\npre_vote=false\n\
                         check_quorum=false\nsticky_leader=false\ndisk_stall=0\nsnapshot_bytes=0\n";
 
@@ -64,7 +65,8 @@ pub enum Receipt {
     Done,
 }
 
-/// An item of the queue. `boot` and `alarm` are counters, which show whether it is still current.
+/// An item of the queue. `boot` and `alarm` are the numbers of a node's boot and of its timer. The item is ignored if
+/// the node has restarted or set another timer since.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Due {
     /// A message reaches its receiver on the screen, while its delivery waits for an earlier one.

@@ -20,6 +20,7 @@ const WRITES_MAX: usize = 3;
 pub struct Node {
     id: NodeId,
     up: bool,
+    /// `leader`, `candidate` or `follower`. It is empty while the node is down.
     role: &'static str,
     term: u64,
     votes: usize,
@@ -32,7 +33,8 @@ pub struct Node {
 /// A write in the log of a node.
 #[derive(Clone, Debug, Serialize)]
 pub struct Entry {
-    /// The reader's current write is `here`, or `replaced` by the leader's log. Any `other` write has its word.
+    /// `here` for the reader's current write, `replaced` for a copy of it that the leader's log replaces, or `other`
+    /// for any other write. Only `other` has a `word`.
     write: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     word: Option<String>,
@@ -45,10 +47,12 @@ pub struct Entry {
 #[derive(Clone, Debug, Serialize)]
 pub struct Message {
     name: String,
-    /// The sender and the receiver; 0 is a client.
+    /// The sender, or 0 for a client.
     from: NodeId,
+    /// The receiver, or 0 for a client.
     to: NodeId,
-    /// Its kind.
+    /// Its kind: `ask` or `done` for a client, `copy` or `beat` for AppendEntries with or without a write, `ok` for the
+    /// reply to those, `vote` for RequestVote, and `yes` or `no` for its reply.
     what: &'static str,
     /// Whether it belongs to the other client.
     other: bool,
@@ -73,8 +77,9 @@ pub struct World {
     word: String,
     /// The word of the other client.
     other: &'static str,
-    /// Whether the write was confirmed, and is now lost, or is now safe.
+    /// Whether the write was confirmed, and is now lost.
     lost: bool,
+    /// Whether the write was confirmed, and is now safe.
     kept: bool,
     /// Whether leaders show their terms, because a partition can lead to two of them.
     numbered: bool,
@@ -121,7 +126,7 @@ fn shown_log<E: Engine<Turn>>(cluster: &Cluster<E>, node: &Computer) -> Vec<Entr
         }
     }
 
-    // A summary has the index 0, and so no term.
+    // Replace the oldest writes by one item that counts them. It gets the index 0, and so has no term.
     if log.len() > WRITES_MAX {
         let older = log.split_off(WRITES_MAX - 1).len();
         log.push(entry(0, "other", Some(format!("{older} older"))));

@@ -2,7 +2,8 @@
 //!
 //! A client writes one *word* after the other. The leader here answers "done" when only two of five nodes have a word.
 //!
-//! The reader can now lose a confirmed word. The [`Progress`] towards that follows from the state of the cluster:
+//! The reader of the page can now lose a confirmed word. The [`Progress`] towards that follows from the state of the
+//! cluster:
 //!
 //! ```text
 //! the reader splits the network   S1 S2 | S3 S4 S5   CutOff

@@ -65,7 +65,7 @@ impl Chapter {
         Self::ALL.iter().find(|(known, _)| *known == name).map(|(_, chapter)| *chapter)
     }
 
-    /// Whether words arrive by themselves.
+    /// Whether this is one of the two opening chapters, in which a client writes words without the reader.
     #[must_use]
     pub fn is_first_screen(self) -> bool {
         matches!(self, Self::Welcome | Self::RuleOff)
@@ -191,7 +191,7 @@ impl Scene {
                 Self { nodes: 1, after_start, ..five }
             }
             Chapter::Copy => Self { nodes: 2, holders: vec![1, 2], ..five },
-            // So that the answer comes before the fourth copy.
+            // The delay makes the answer arrive before the fourth copy.
             Chapter::Leader => Self { late_last_copies: SECOND, ..five },
             Chapter::Order => Self { other: "pear", ..five },
             Chapter::Silence => {
@@ -238,7 +238,7 @@ impl Scene {
             Chapter::Repair => Self { leader: Some(3), holders: vec![2, 3, 4, 5], other: "old", ..five },
             Chapter::Bug => Self {
                 timeouts: [(110, 120), (110, 120), (110, 120), (33, 35), (110, 120)],
-                // So that the answer of the broken node comes before the third copy.
+                // The delay makes the answer of the broken node arrive before the third copy.
                 late_copies: SECOND * 19 / 10,
                 after_start: vec![(SECOND * 9 / 10, ScriptedEvent::ReaderWrites)],
                 after_election: vec![(7 * SECOND, ScriptedEvent::Start(1))],

@@ -17,10 +17,11 @@ use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
 use std::rc::Rc;
 
-/// Speeds are in thousandths of real time.
+/// Real time. All speeds are in thousandths of it.
 const NORMAL: u64 = 1_000;
-/// The speed while a write travels that can still get lost, and while any other one does.
+/// The speed while the first attempt of a write is in flight, and the write can still get lost.
 const UNSAFE_WRITE_SPEED: u64 = 600;
+/// The speed while any other write is in flight.
 const WRITE_SPEED: u64 = 900;
 const ELECTION_SPEED: u64 = 700;
 const FAST_FORWARD_MAX: u64 = 4 * NORMAL;
@@ -217,6 +218,7 @@ impl<E: Engine<Turn>> Tale<E> {
         let status = WriteStatus { copies: first.copies(), is_safe: first.is_safe, is_lost };
         let previous = self.previous_status;
 
+        // The pause is longest when the write becomes safe. With two clusters, only its loss causes a pause.
         let millis = if status == previous {
             0
         } else if self.clusters.len() == 2 {
@@ -364,7 +366,7 @@ impl<E: Engine<Turn>> Tale<E> {
             }
             ("start", Some(node)) if !self.first().computer(node).is_up => {
                 self.clusters[0].start(node)?;
-                // Of two computers, the first one leads.
+                // A cluster of two has no election timeouts, so make the restarted node campaign.
                 if self.clusters[0].nodes.len() == 2 {
                     self.clusters[0].wake(node)?;
                 }
@@ -378,7 +380,7 @@ impl<E: Engine<Turn>> Tale<E> {
             ("campaign", Some(node)) if self.first().computer(node).is_up => self.clusters[0].wake(node)?,
             ("cut", Some(_)) => self.clusters[0].cut(&nodes),
             ("cut-leader", _) => {
-                // The leader takes its next neighbour along.
+                // Cut off the leader together with the next node in the ring.
                 let leader = self.first().leader().map_or(1, |leader| leader.node);
                 self.clusters[0].cut(&[leader, leader % 5 + 1]);
             }

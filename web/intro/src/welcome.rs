@@ -10,7 +10,7 @@ use raftbox_event::NodeId;
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
 
-/// The words, in turn.
+/// The words that the client writes, in a cycle.
 const WORDS: [&str; 7] = ["plum", "pear", "fig", "kiwi", "lime", "peach", "melon"];
 /// These nodes take no snapshots, so the chapter begins again after this number of words.
 pub(crate) const WORDS_MAX: usize = 100;

@@ -91,7 +91,7 @@ fn add_server_button(page: Page, nodes: u32) -> Option<impl IntoView> {
     Some(group("Servers", button(page, format!("Add S{next}"), admin_request(members))))
 }
 
-/// Returns the action in which client 1 sends a request without a key to a node of its choice.
+/// Returns the action in which client 1 sends an administrative request, which has no key. The client picks the node.
 fn admin_request(question: Question) -> Act {
     Act::Request(1, Ask::new("", question), None)
 }

@@ -41,7 +41,8 @@ pub(crate) fn container(name: &'static str, subject: Memo<Option<u64>>) -> AnyVi
     Effect::new(move |_| {
         page.film.track();
         if let Some((element, subject)) = element.get().zip(subject.get()) {
-            // The script caches its analysis under this key. The end of a run can add evidence, and sets bit 0.
+            // The script caches its analysis under this key. The key also changes when the run is complete, because the
+            // end of a run can add evidence.
             let run_key = page.run.get() * 2 + u64::from(page.is_complete.get());
             browser::inspect(&element, run_key as f64, subject as f64, page.cursor.get() as f64);
         }

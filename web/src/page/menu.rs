@@ -84,7 +84,7 @@ pub(crate) fn Header(drawer: RwSignal<bool>) -> impl IntoView {
         });
     };
 
-    // A saved page lacks the worker that reads scenarios.
+    // A page that was saved as one HTML file lacks the worker that reads scenarios.
     let has_settings = move || !page.has_programs.get() && browser::has_file("settings.js");
     let open_settings = |_| _ = session::with(|session| browser::open_settings(&session.plan_file()));
     close_automatically(is_open);
@@ -284,7 +284,8 @@ fn Digest() -> impl IntoView {
         session::with(|session| session.digest().to_string()).unwrap_or_default()
     };
 
-    // An endless run is simulated only a little ahead of the viewer, so its digest needs a request.
+    // An endless run is simulated only a little ahead of the viewer, so it has a digest only if the user asks to run it
+    // to the end.
     let stops_early = Memo::new(move |_| {
         page.run.track();
         !page.is_complete.get() && session::with(|session| session.is_endless()).unwrap_or(false)
@@ -305,7 +306,7 @@ fn save_run(name: String, file: RunFile, mut packed: Vec<PackedGuest>) {
         return browser::save(&name, "application/octet-stream", &file.with_guests(packed).write());
     };
 
-    // JavaScript has all guests but the built-in one.
+    // JavaScript holds all guests except the built-in one, so only that one needs its bytes passed.
     let module = if hash == session::built_in_hash() { BYTES } else { &[] };
     browser::compress_guest(&hash.clone(), module, move |read| {
         if let Ok(gzip) = read {

@@ -101,6 +101,8 @@ fn on_gesture(page: Page, gesture: &str) {
     };
     let speed = page.playback_permille;
 
+    // `hold`: the user has grabbed a message. `slow`: the pointer is near one, or draws a line. `go`: that is over.
+    // `tap`: the user has pressed anywhere. `pick`: the user has clicked a message without dragging it.
     let act = match verb {
         // Time slows down near a message, and stops while the user holds one.
         "hold" => return speed.set(0),

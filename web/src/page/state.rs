@@ -113,7 +113,7 @@ pub(crate) struct Page {
     downloads: StoredValue<u64>,
     /// Whether the user can change the shown run.
     pub(crate) can_act: Memo<bool>,
-    /// Whether its nodes are ordinary programs, which only the command can run.
+    /// Whether its nodes are ordinary programs, which only the `raftbox` command can run, and not the browser.
     pub(crate) has_programs: Memo<bool>,
     /// Whether a new run is loading, while the old one is still shown.
     pub(crate) is_loading: RwSignal<bool>,
@@ -189,7 +189,7 @@ pub(crate) struct Recorded {
     pub(crate) version: &'static str,
     /// The run, by the guests of that release.
     pub(crate) run: RunSpec,
-    /// Whether the current node runs the same plan now.
+    /// Whether the page now shows the same plan with this release's node, instead of the recorded run.
     pub(crate) current: bool,
 }
 
@@ -445,7 +445,7 @@ impl Page {
         });
         let Some((pause_at, known_until)) = times.flatten() else { return false };
 
-        // A passage with an end of its own plays through the violation.
+        // If playback will stop at `stop_at` anyway, it plays through the violation.
         let has_planned_stop = self.stop_at.get_untracked().is_some_and(|stop_at| stop_at <= known_until);
         !has_planned_stop && before < pause_at && self.time.get_untracked() >= pause_at
     }

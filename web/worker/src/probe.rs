@@ -1,6 +1,7 @@
 //! Finds the variables and the latest log lines of each server at a moment of a run, for the workshop's debugger.
 //!
-//! No event has them, so a second simulation follows the viewer. To go back, it restores an earlier checkpoint.
+//! The recorded events do not contain them, so a second simulation runs up to the moment that the user views. To go
+//! back, it restores an earlier checkpoint.
 
 use raftbox_event::{Micros, NodeId, abridged, printable};
 use raftbox_sim::engine::{Abort, Node};
@@ -29,6 +30,7 @@ struct OutputLine {
 #[derive(Clone, Default)]
 struct Output {
     latest: VecDeque<OutputLine>,
+    /// The number of earlier lines that were dropped.
     omitted: u64,
 }
 

@@ -41,7 +41,7 @@ pub struct Replay {
     describer: BrowserNode,
     probe: Probe,
     recording: Recording,
-    /// The film of the last timeline.
+    /// The film as of the last call of `timeline`.
     film: Film,
     /// The state that was last asked for. The next one is usually near.
     view: View,

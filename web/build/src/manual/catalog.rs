@@ -112,6 +112,7 @@ fn rows_of(readme: &str) -> Vec<Row<'_>> {
         let link = first_cell.strip_prefix('[').and_then(|rest| rest.strip_suffix(')')?.split_once("]("));
         match link {
             Some((name, source)) => rows.push(Row { group, name, source, summary }),
+            // The head row of a table names the group of the rows below it.
             None if first_cell == "guide" => group = GUIDES,
             None if first_cell == "reference" => group = REFERENCE,
             None => {}

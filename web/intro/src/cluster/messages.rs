@@ -1,8 +1,8 @@
 //! The network of the introduction to Raft: classifies each message, chooses its delay, and delivers or drops it.
 //!
-//! The delays are made for the eye. The copies of one broadcast arrive one after the other, so that the reader of the
-//! page can count them. For a leader's AppendEntries with the reader's write, in a [`Scene`](crate::scene::Scene)
-//! without extra delays:
+//! The delays are chosen to be easy to watch. The copies of one broadcast arrive one after the other, so that the
+//! reader of the page can count them. For a leader's AppendEntries with the reader's write, in a
+//! [`Scene`](crate::scene::Scene) without extra delays:
 //!
 //! ```text
 //! rank of the receiver   0       1        2       3
@@ -59,7 +59,7 @@ pub struct Flight {
     pub leaves: Micros,
     /// When it arrives.
     pub arrives: Micros,
-    /// Whether it meets a cut, so that it is lost.
+    /// Whether a partition blocks its way, so that it is lost.
     pub is_cut: bool,
 }
 
@@ -144,6 +144,7 @@ impl<E: Engine<Turn>> Cluster<E> {
             _ => return 950 * MILLISECOND,
         };
 
+        // `rank` is the receiver's position in the broadcast. An extra delay applies from `first_rank` on.
         let from_rank = |first_rank: u64, extra: Micros| if rank >= first_rank { extra } else { 0 };
         match kind {
             Kind::Append { has_write: true, .. } => {

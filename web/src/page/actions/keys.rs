@@ -147,6 +147,7 @@ fn action_on_selection(page: Page, key: &str) -> Option<Act> {
                 "c" | "C" => Some(Act::Restart(target, None)),
                 "z" | "Z" if state == State::Paused => Some(Act::Resume(target)),
                 "z" | "Z" => Some(Act::Pause(target)),
+                // The 0 isolates this node alone, without any neighbour.
                 "p" | "P" => Some(Act::Isolate(target, 0)),
                 "t" | "T" => Some(Act::Timeout(target)),
                 _ => None,

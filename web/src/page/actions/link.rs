@@ -31,6 +31,7 @@ fn direction_view(page: Page, from: NodeId, to: NodeId) -> impl IntoView {
 
     let row = move |flight: Flight| {
         let name = flight.name;
+        // `ends` is the time of the arrival or the loss, if that is known.
         let outcome = match (flight.ends, flight.lost) {
             (None, _) => "held".to_owned(),
             (Some(at), Some(_)) => format!("lost at {}", seconds(at)),

@@ -33,6 +33,7 @@ fn actions_for_state(page: Page, id: NodeId, state: State) -> AnyView {
         return group("Run", restart).into_any();
     }
 
+    // The user counts effects from 1, and `CrashPoint::Nth` from 0.
     let crash_after = move |effect: i64| {
         branches::act(page, Act::Crash(target, Some(CrashPoint::Nth(u32::try_from(effect - 1).unwrap_or(0)))));
     };
@@ -68,6 +69,8 @@ pub(super) fn node_actions(page: Page, id: NodeId, nodes: u32) -> AnyView {
     let target = Target::Node(id);
     let others = move || names((1..=nodes).filter(|other| *other != id));
     let act = |label: &str, act: Act| button(page, label, act);
+    // Below, `Isolate(target, 0)` cuts off this node without any neighbour. `Clock` takes a jump in microseconds, and a
+    // drift in parts per million.
     let state = Memo::new(move |_| page.picture.read().nodes.get(id as usize - 1).map(|node| node.state));
 
     view! {

@@ -21,6 +21,7 @@ use raftbox_observe::members::NodeSet;
 use raftbox_observe::nodes::State;
 use raftbox_scenario::step::{Act, Ask, Question, Target};
 
+// The indexes of the three buttons. Each is named after its usual action.
 pub(crate) const CRASH_SLOT: usize = 0;
 pub(crate) const NETWORK_SLOT: usize = 1;
 const WRITE_SLOT: usize = 2;
@@ -109,6 +110,7 @@ fn restart_offer(down: &[NodeId]) -> Offer {
 
 /// Offers to heal the network, or to cut the leader off. A neighbour goes with it if the others are still a majority.
 fn network_offer(page: Page, picture: &Picture) -> Offer {
+    // Two empty lists heal all links.
     if !picture.cuts.is_empty() {
         return Offer::new("Heal the network", Some(Act::Heal(Vec::new(), Vec::new())));
     }

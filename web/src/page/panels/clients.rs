@@ -42,7 +42,7 @@ const ROW_HEIGHT_PX: usize = 30;
 
 const WINDOW_WIDTH: u64 = 1000;
 const BAR_WIDTH_MIN: u64 = 6;
-/// The width of a letter on a phone.
+/// The width of a letter on a phone, in thousandths of the window.
 const LETTER_WIDTH: u64 = 22;
 /// `panels.css` cuts a longer label.
 const LABEL_LETTERS_MAX: usize = 18;
@@ -115,7 +115,7 @@ struct VisibleHistory {
     contradiction: Option<ContradictionText>,
 }
 
-/// A [`Contradiction`] in words. Each operation is its description, and the event of its request.
+/// A [`Contradiction`] in words. Each operation is a pair: its description, and the event of its request.
 #[derive(Clone, PartialEq, Eq)]
 struct ContradictionText {
     culprit: (String, u64),
@@ -232,7 +232,7 @@ fn operation_bar(operation: &Operation, window: Window, contradiction: Option<&C
 fn add_printed_label(bar: &mut Bar, operation: &Operation, Printed { words, answer, .. }: &Printed) {
     bar.label = if answer.is_empty() { words.clone() } else { format!("{words} {answer}") };
     if let Some((_, Outcome::Done(_))) = &operation.ended {
-        // The green edge replaces the check mark.
+        // Remove the check mark, because the green edge of the bar already shows the success.
         bar.sign.pop();
     }
 

@@ -110,7 +110,7 @@ impl Layout {
     #[allow(clippy::cast_sign_loss, reason = "a negative height becomes 0")]
     fn of(session: &Session, run: u64, window: Window, clients: bool, proportion: u32) -> Self {
         let recording = session.recording();
-        // Programs mostly talk to their clients.
+        // If the nodes are ordinary programs, most of their messages involve clients, so always show the clients.
         let clients = clients || session.has_programs();
         let query = diagram::Window { from: window.from, to: window.to, most: ITEMS_MAX, clients };
         let contents = recording.diagram(&query);

@@ -98,7 +98,8 @@ pub(crate) fn NodePanel() -> impl IntoView {
         _ => 1,
     });
 
-    // The picture changes whenever the run or the shown moment does, so these memos read it only to subscribe.
+    // `page.picture`, the drawn state of the cluster, changes whenever the run or the shown moment does, so these memos
+    // read it only to subscribe.
     let fields = Memo::new(move |_| {
         let _ = page.picture.read();
         let id = id.get();

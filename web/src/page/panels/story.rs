@@ -29,6 +29,7 @@ struct Sentence {
 /// Goes to the caption with a line of the script. If the film has none, it goes to the line's time.
 fn seek_to_line(page: Page, script_index: usize, at: Micros) {
     let film = page.film.get_untracked();
+    // `told` is the index of a caption's line in the script.
     match film.captions.iter().find(|caption| caption.told == script_index) {
         Some(caption) => page.seek_film_time(caption.from + CAPTION_OFFSET),
         None => page.seek_time(at),
@@ -42,7 +43,7 @@ pub(super) fn Story() -> impl IntoView {
         page.run.track();
         let mut story = Vec::new();
         for (script_index, line) in page.film.read().script.iter().enumerate() {
-            // Such a line only explains a cluster in which nothing happens.
+            // Skip the `Calm` lines, which only explain a cluster in which nothing happens.
             if line.weight != Weight::Calm {
                 let text = format!("{} {}", line.text, line.more);
                 story.push(Sentence { index: story.len(), script_index, at: line.moment.at, text });

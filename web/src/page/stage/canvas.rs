@@ -18,6 +18,7 @@ extern "C" {
     /// The script's object for one canvas.
     type Stage;
     /// Sets the pace, as the corresponding times at each of its corners.
+    // The pace is piecewise linear. Each corner is a simulated time in `run_times`, and its film time in `film_times`.
     #[wasm_bindgen(method, js_name = pace)]
     fn set_pace(this: &Stage, run_times: Vec<f64>, film_times: Vec<f64>);
     #[wasm_bindgen(method, js_name = show)]

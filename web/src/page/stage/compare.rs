@@ -79,7 +79,8 @@ fn OtherRun() -> impl IntoView {
         }
     };
 
-    // In a comparison with the rule, the user has guessed the result, and the canvas highlights the lost write.
+    // In a comparison with the rule, the user has guessed whether that run fails too (`breaks`). The canvas then
+    // highlights the write that the shown run has lost.
     let guess = Memo::new(move |_| match page.beside.read().as_ref()?.other {
         Other::Branch(_) => None,
         Other::Rule { breaks } => Some(breaks),

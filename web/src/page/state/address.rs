@@ -64,6 +64,7 @@ fn is_understood(part: &str, has_link: bool) -> bool {
         Some(("at", value)) => parse_seconds(value).is_some(),
         Some(("note", _)) => has_link,
         Some((name, _)) => {
+            // The sandbox itself does not read `beat`, `rule` and `word`. They are for lessons.
             ["scenario", "seed", "link", "run", "guest", "lesson", "beat", "rule", "word"].contains(&name)
         }
         None => matches!(part, "" | "embed" | "crash" | "play"),
@@ -80,7 +81,8 @@ pub(crate) fn keep_up_to_date(page: Page) {
         (is_playing, if is_playing { page.film_time.get() / UPDATE_INTERVAL } else { page.time.get() })
     });
 
-    // An effect receives the value that it returned the last time. Only another run adds to the browser's history.
+    // An effect receives the value that it returned the last time. Only a change of the run adds an entry to the
+    // browser's history.
     Effect::new(move |previous: Option<Option<String>>| {
         let current = run_fragment.get();
         let _ = time_trigger.get();

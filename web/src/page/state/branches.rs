@@ -218,7 +218,7 @@ fn open_with_loaded_guests(page: Page, file: &RunFile, goal: Goal, then: Box<dyn
     let run = RunSpec { identity: file.identity().to_vec(), header, recorded: None };
     let recorded = earlier_release(file).map(|version| Recorded { version, run: run.clone(), current: false });
 
-    // Both outcomes share `then`. The first one to take it may call it.
+    // Both the success and the failure need `then`, which can be called only once. So they share it in a cell.
     let then = Rc::new(RefCell::new(Some(then)));
     let then_on_success = Rc::clone(&then);
     let has_started = open_run(page, run, goal, move || {
@@ -401,8 +401,9 @@ pub(crate) fn act(page: Page, act: Act) {
     let last_event_at = session::with(|session| session.view(cursor).at()).unwrap_or(0);
     let Some(mut history) = current_history() else { return };
 
-    // The tree forks only if later events have been seen. Between two events, the time says when the action happens.
-    // At an event, the cursor does, because several events can share one time.
+    // Tell the tree how many events are known, because it forks only if some of them follow the action. An action
+    // between two events is placed by its time. An action at an event is placed by the cursor, because several events
+    // can share one time.
     let seen = history.tree.see(history.shown, page.known_events.get_untracked());
     let result = seen.and_then(|()| {
         if time > last_event_at {

@@ -62,6 +62,7 @@ impl Goal {
                 let events = events.min(session.recording().events());
                 if is_known(time.saturating_add(MARGIN)) { Some(RunPosition { events, time }) } else { None }
             }
+            // `ticks` has the markers of the timeline.
             Self::Violation => match session.recording().tables().ticks.of(Kind::Violation).first() {
                 Some(marker) => Some(RunPosition { events: marker.moment.event + 1, time: marker.moment.at }),
                 None if is_complete => Some(RunPosition::at_time(session, 0)),

@@ -1,4 +1,5 @@
-//! The values of the form in which the user writes a client's request, and their conversion to an action of the run.
+//! The values of the web page's form in which the user writes a client's request, and their conversion to an action of
+//! the run.
 
 use raftbox_scenario::step::{Act, Ask, Question, ReadMode, Target};
 

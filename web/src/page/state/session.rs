@@ -7,7 +7,8 @@
 //! beginning. So anybody gets the same run from the same link. The new run is pending until it has reached the action.
 //!
 //! The browser runs *guests*, Raft nodes written for raftbox; `guests` knows which ones are loaded. It cannot run
-//! ordinary *programs*. Their run comes from a file with all its events, and `raftbox serve` makes the next one.
+//! ordinary *programs*. Only the `raftbox` *command* can. Their run comes from a file with all its events, and `raftbox
+//! serve` makes the next one.
 
 mod guests;
 
@@ -152,14 +153,15 @@ pub(crate) fn close_beside() {
     BESIDE.set(None);
 }
 
-/// Whether a node runs one of raftbox's broken nodes. Unlike `Tables::has_bugs`, the module of a user does not count.
+/// Whether a node runs one of raftbox's broken nodes. Those have a deliberate bug. A user's own module does not count.
 pub(crate) fn has_planted_bug(header: &Header) -> bool {
     header.plan.scenario.guests().into_iter().flatten().any(|name| !is_module(name))
 }
 
 /// Whether the nodes lack a rule on purpose, and the scenario names no violation.
 ///
-/// Such nodes take *wrong steps*, which break a rule of Raft, all the time. So the film waits until one does harm.
+/// Such nodes take *wrong steps*, which break a rule of Raft, all the time. So the *film*, the playback of the run,
+/// ignores these steps until one does *harm*, such as a lost entry.
 fn awaits_harm(header: &Header) -> bool {
     header.plan.scenario.expected_violations().is_empty() && has_planted_bug(header)
 }
@@ -468,7 +470,8 @@ impl Session {
         Picture::new(recording, view, since)
     }
 
-    /// Whether new writes can commit after a number of events. The faults of a recorded run are not all known.
+    /// Whether new writes can commit after a number of events. Returns `None` for a recorded run, because not all of
+    /// its faults are known.
     pub(crate) fn outlook(&mut self, events: u64) -> Option<Outlook> {
         self.simulation()?;
         let (view, recording) = self.view_and_recording(events);

@@ -60,7 +60,7 @@ pub(crate) fn Caption() -> impl IntoView {
         let events = page.picture.read().events;
         session::with(|session| session.outlook(events)).flatten()
     });
-    // A minor caption about a single server would distract from a cluster that is stuck.
+    // While the cluster is stuck, only the most urgent captions (`Weight::Now`) appear. Others would distract from it.
     let is_silent = move || {
         outlook.read().as_ref().is_some_and(Outlook::is_stuck)
             && caption.read().as_ref().is_some_and(|line| line.weight < Weight::Now)

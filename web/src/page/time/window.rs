@@ -39,7 +39,7 @@ fn zoom_level(zoom: usize, offset: usize) -> (Micros, &'static str) {
 /// Returns a memo with the number of the shown run, and the window. It changes whenever the window's content can.
 pub(crate) fn window(zoom_offset: usize) -> Memo<(u64, Window)> {
     let page = page();
-    // This memo keeps the changes of the time in each frame away from the next one.
+    // The time changes in each frame. This memo changes only when the window moves, so the second memo seldom runs.
     let start_and_span = Memo::new(move |_| {
         let (span, _) = zoom_level(page.zoom.get(), zoom_offset);
         let quarter = span / 4;
