@@ -5,7 +5,7 @@
 //! 1. [`Stage::runs`] returns the *plans*, each a scenario with a seed, first the short ones that test a single rule.
 //! 2. [`judge()`] runs one plan up to its first failure, and returns a [`Verdict`].
 //! 3. [`shrink()`] looks for a smaller run with that failure. This takes longer, so the caller first shows the
-//! [`Finding`], which explains the failure.
+//!    [`Finding`], which explains the failure.
 //!
 //! A plan accepts violations of the properties of later stages, as `known` failures, and has its goals as `expect`
 //! steps. So a shared link can repeat a run without the stage's file. The judge identifies a run by its name and its
