@@ -1,7 +1,8 @@
 //! Every documented item of `raftbox` and `raftbox-abi`, with the types that it was released with.
 //!
-//! The compiler is the test: [`released!`] turns each line into code that compiles only while the line is true. A line that a release
-//! has published never changes. `tests/rules/exports.rs` fails if a documented name or method has no line.
+//! The compiler is the test: [`released!`] turns each line into code that compiles only while the line is true. A line
+//! that a release has published never changes. `tests/rules/exports.rs` fails if a documented name or method has no
+//! line.
 //!
 //! The lines read like Rust, but generic parameters stand in square brackets.
 //!
@@ -10,7 +11,7 @@
 //! | `fn name[A: Bound](a: A) -> B;` | exactly these types. Without brackets, the function is not generic |
 //! | `const A, B: Type;` | constants of this type |
 //! | `type A = B;` | both names mean one type |
-//! | `struct A { b: B }`, `enum A { B(C) }` | exactly these fields or variants. With `..` at the end, there can be more |
+//! | `struct A { b: B }`, `enum A { B(C) }` | exactly these fields or variants, or more if the list ends with `..` |
 //! | `impl A: Trait, Trait { … }` | these traits, methods and constants |
 //! | `trait A { … } provided { … }` | users implement the first block, and may implement the second |
 //! | `use A;` | only the name |

@@ -1,5 +1,5 @@
-//! The promises to users of earlier releases: their programs compile, their commands and scenarios mean the same, and their
-//! run files, links and ledgers open.
+//! The promises to users of earlier releases: their programs compile, their commands and scenarios mean the same, and
+//! their run files, links and ledgers open.
 //!
 //! | file | promise |
 //! |---|---|

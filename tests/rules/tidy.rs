@@ -387,3 +387,31 @@ fn every_source_file_says_what_it_is() {
         }
     }
 }
+
+/// The most columns of a comment. It is `max_width` in `.rustfmt.toml`, which rustfmt applies only to code.
+const COMMENT_COLUMNS_MAX: usize = 120;
+
+/// Returns the numbers of the lines whose comment is too wide.
+fn wide_comments(text: &str) -> Vec<usize> {
+    let is_wide = |line: &str| line.trim_start().starts_with("//") && line.chars().count() > COMMENT_COLUMNS_MAX;
+    (1..).zip(text.lines()).filter(|(_, line)| is_wide(line)).map(|(number, _)| number).collect()
+}
+
+#[test]
+fn a_wide_comment_is_found() {
+    let fitting = format!("// {}", "µ".repeat(COMMENT_COLUMNS_MAX - 3));
+    assert_eq!(wide_comments(&format!("{fitting}\n {fitting}\n")), [2]);
+}
+
+#[test]
+fn comments_are_no_wider_than_code() {
+    let mut places = Vec::new();
+    for (path, text) in ["host", "web"].into_iter().flat_map(sources) {
+        // The code of old releases is frozen. A new line in the code of users' programs could change their runs.
+        if path.contains("compat/v0_") || path.starts_with("host/toolchain/rust") {
+            continue;
+        }
+        places.extend(wide_comments(&text).into_iter().map(|number| format!("{path}:{number}")));
+    }
+    assert!(places.is_empty(), "these comments exceed {COMMENT_COLUMNS_MAX} columns:\n{}", places.join("\n"));
+}
