@@ -78,8 +78,8 @@ pub fn target_dir(out: &Path) -> &Path {
     if has_triple { dir.parent().expect("a triple's folder lies in the target dir") } else { dir }
 }
 
-/// Checks that the compiler can build guests, and adds their target if rustup is there. It is the compiler that cargo uses in
-/// this folder.
+/// Checks that the compiler can build guests, and adds their target if rustup is there. It is the compiler that cargo
+/// uses in this folder.
 ///
 /// # Errors
 /// If there is no compiler, or the target cannot be added.
@@ -127,7 +127,8 @@ impl BuildFolder {
         fs::create_dir_all(folder).map_err(describe)?;
         let path = fs::canonicalize(folder).map_err(describe)?;
 
-        // With the feature `full`, the command and its page are built at the same time, and each builds the built-in guest here.
+        // With the feature `full`, the command and its page are built at the same time, and each builds the built-in
+        // guest here.
         let lock = fs::File::create(path.join(".lock")).map_err(describe)?;
         // Some file systems have no locks, and cargo does without them there too.
         drop(lock.lock());

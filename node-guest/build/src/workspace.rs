@@ -129,8 +129,8 @@ pub(crate) fn dependencies(cargo: &OsStr, manifest: &Path, place: &Path) -> Resu
     Ok(packages(&String::from_utf8_lossy(&answer.stdout)))
 }
 
-/// The folders of the packages in the output of `cargo metadata` that are no members, each with its name and version. Each
-/// package has its `id` first, as `SOURCE#NAME@VERSION`, and the path of its manifest later.
+/// The folders of the packages in the output of `cargo metadata` that are no members, each with its name and version.
+/// Each package has its `id` first, as `SOURCE#NAME@VERSION`, and the path of its manifest later.
 fn packages(metadata: &str) -> Vec<(PathBuf, String)> {
     let (mut found, mut last) = (Vec::new(), None);
     let mut rest = metadata;

@@ -11,8 +11,9 @@
 //! New text joins existing lines, and each copy starts at the line of its function. So a panic names the line that a
 //! reader finds in the sources, unless the patch has added or removed lines before it in that function.
 //!
-//! All nodes share their types. So a patch can change the bodies of functions, and add a field to a struct, but nothing else. The
-//! field and its first value each have a line of their own. This file relies on the layout that rustfmt gives the sources.
+//! All nodes share their types. So a patch can change the bodies of functions, and add a field to a struct, but nothing
+//! else. The field and its first value each have a line of their own. This file relies on the layout that rustfmt gives
+//! the sources.
 
 use diffy::{Line, Patch};
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,7 +75,8 @@ impl<'a> Edits<'a> {
         edits
     }
 
-    /// Removes and returns the lines that declare or initialise a new field. Fails with the index of any other change outside `bodies`.
+    /// Removes and returns the lines that declare or initialise a new field. Fails with the index of any other change
+    /// outside `bodies`.
     fn take_fields(&mut self, bodies: &[Range<usize>]) -> Result<Vec<(usize, &'a str)>, usize> {
         if let Some(outside) = self.deleted.iter().find(|index| !bodies.iter().any(|body| body.contains(index))) {
             return Err(*outside);
