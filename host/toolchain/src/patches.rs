@@ -32,10 +32,11 @@ pub(crate) const RUSTLS: [&str; 8] = [
 pub(crate) const ZSTD: [&str; 3] = ["zstd", "zstd-safe", "zstd-sys"];
 /// The crates that need OpenSSL. They are always compiled as empty ones, and reqwest without them.
 pub(crate) const OPENSSL: [&str; 5] = ["hyper-tls", "native-tls", "openssl", "openssl-sys", "tokio-native-tls"];
-/// The crates with the C code of an allocator, which is not compiled, and its name.
+/// The crates with the C code of an allocator, each with the name of that allocator. raftbox does not compile that
+/// code.
 pub(crate) const ALLOCATORS: [(&str, &str); 3] =
     [("jemalloc-sys", "jemalloc"), ("tikv-jemalloc-sys", "jemalloc"), ("libmimalloc-sys", "mimalloc")];
-/// The changed crates that are compiled with their code for Linux.
+/// The patched crates that are compiled with their code for Linux.
 pub(crate) const FOR_LINUX: [&str; 2] = ["fs4", "rustls-native-certs"];
 
 /// A crate that does not work on WASI as it is.
@@ -83,7 +84,7 @@ pub(crate) struct Tap {
     pub(crate) fingerprint: Fingerprint,
 }
 
-/// The first fingerprint that matches decides, and that of openraft 0.9 also matches later versions.
+/// The first fingerprint that matches decides. That of openraft 0.9 also matches later versions, so it comes last.
 pub(crate) const TAPS: [Tap; 3] = [
     Tap {
         patch: Patch { package: "raft", versions: ["0.7.0", "0.7.0"], edits: "raft.edits" },
@@ -100,7 +101,7 @@ pub(crate) const TAPS: [Tap; 3] = [
 ];
 /// The words of the warning about a tap that does not fit.
 pub(crate) const UNTAPPED: &str = "is built without its tap, so the rules of Raft are off";
-/// The name of that tap among the features that a build lacks.
+/// The name of a tap in the list of features that a build lacks.
 pub(crate) const TAP_FEATURE: &str = "its tap";
 
 /// Returns the file in the build folder that lists the features which a package lacks, one on each line.
@@ -129,7 +130,8 @@ impl Patch {
         version.split('.').take(2).eq(newest.split('.').take(2))
     }
 
-    /// Writes a patched copy of a package, and points rustc's arguments at it. Returns whether it does.
+    /// Writes a patched copy of a package, and points rustc's arguments at it. Returns `false` for a package of the
+    /// workspace, which is never patched.
     ///
     /// `args[root_index]` is the crate's main source file.
     pub(crate) fn apply(

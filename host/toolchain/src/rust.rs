@@ -117,7 +117,8 @@ pub struct Cargo {
 }
 
 impl Cargo {
-    /// Finds the workspace of a folder, and prepares its build folder. It has rustup add the parts that Rust lacks.
+    /// Finds the workspace of a folder, and prepares its build folder. If the user's Rust lacks a needed target or
+    /// component, rustup installs it.
     ///
     /// # Errors
     /// If there is no package, or no Rust that fits.
@@ -263,7 +264,8 @@ impl Cargo {
         cargo
     }
 
-    /// Returns the same without a lock file. The caller must name one, or cargo can change that of the user.
+    /// Returns such a command without choosing a lock file. The caller must name one, or cargo may change the user's
+    /// `Cargo.lock`.
     fn unlocked_command(&self, subcommand: &str) -> Command {
         let mut cargo = self.rust.command("cargo");
         cargo.args([subcommand, "--target", TARGET]);
@@ -324,7 +326,7 @@ impl Cargo {
     }
 }
 
-/// Returns the root folder of the workspace that cargo uses in the folder of a Rust.
+/// Returns the root folder of the workspace that cargo uses when it runs in `rust.folder`.
 fn locate_workspace(rust: &Rust, flags: &[String]) -> Result<PathBuf, ProgramError> {
     let mut cargo = rust.command("cargo");
     cargo.args(["locate-project", "--workspace", "--message-format=plain"]);

@@ -133,7 +133,8 @@ mod tests {
         assert_eq!(Vec::from_iter(passed_on(&settings, &all)), ["NAME"]);
     }
 
-    /// Returns `PWD` and the mounts of a program with these sources, after the move.
+    /// Returns `PWD` and the mounts of a program with these sources, after the move. The program has `argument` on its
+    /// command line, and `module` as its bytes.
     fn moved(sources: &[&str], argument: &str, module: &str) -> (String, Vec<String>) {
         let mut settings = Settings::new(argument.into());
         settings.mounts = sources.iter().map(|path| ((*path).to_owned(), path.into())).collect();

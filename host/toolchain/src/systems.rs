@@ -48,7 +48,8 @@ pub(crate) fn sources(package_folder: &Path, is_own: bool) -> Vec<(PathBuf, Stri
     sources
 }
 
-/// Returns the systems that the conditions in these sources name. A dependency that knows WASI keeps its code for that.
+/// Returns the systems that the conditions in these sources name. A dependency that mentions WASI gets none, so that it
+/// keeps its code for WASI.
 pub(crate) fn systems_to_try(sources: &[(PathBuf, String)], is_own: bool) -> Vec<System> {
     let has_any = |patterns: &[&str]| sources.iter().any(|(_, text)| patterns.iter().any(|part| text.contains(part)));
     let mut systems = Vec::new();
@@ -64,7 +65,7 @@ pub(crate) fn systems_to_try(sources: &[(PathBuf, String)], is_own: bool) -> Vec
     systems
 }
 
-/// Whether a dependency leaves out code on all of WebAssembly, and does not know WASI.
+/// Whether a dependency takes WebAssembly for a browser: it leaves out code there, and never mentions WASI.
 pub(crate) fn assumes_browser(sources: &[(PathBuf, String)]) -> bool {
     let has = |word: &str| sources.iter().any(|(_, text)| text.contains(word));
     let conditions = [

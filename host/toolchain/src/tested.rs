@@ -18,7 +18,8 @@ pub(crate) fn parse_release(version: &str) -> Option<Version> {
     Some(Version { pre, ..Version::new(major, minor, patch) })
 }
 
-/// Returns the warning for a version outside the tested ones, as a clause after its name.
+/// Returns the warning for a version outside the tested ones, without a subject. The caller puts the name and the
+/// version before it.
 pub(crate) fn warning(version: &str, [oldest, newest]: Versions) -> Option<String> {
     let comparison = match parse_release(version) {
         None => format!("is not among the tested versions, {oldest} to {newest}"),

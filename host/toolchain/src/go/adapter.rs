@@ -81,7 +81,8 @@ impl Toolchain {
     }
 }
 
-/// Whether masked code has a name that follows no dot. After a dot, it belongs to another package or is only a call.
+/// Whether the code has `name` without a dot before it. After a dot, the name would belong to another package, or be a
+/// method call. `masked` has spaces in place of the contents of comments and strings.
 fn has_unqualified(masked: &str, name: &str) -> bool {
     let is_in_name = |letter: char| letter.is_alphanumeric() || letter == '_';
     let mut qualified_names = masked.split(|letter: char| !is_in_name(letter) && letter != '.');
@@ -92,7 +93,7 @@ fn has_unqualified(masked: &str, name: &str) -> bool {
 fn main_function(functions: &[&str]) -> String {
     let connect = if functions.contains(&NAMES.connect) { NAMES.connect } else { "raftboxUseAddress" };
 
-    // The comment gives errors the name of this file, and not that of its copy in the cache.
+    // With the `//line` comment, compiler errors name `FILE`, and not its copy in the cache.
     let mut lines = vec![format!("//line {FILE}:1\nfunc main() {{\n\tadapter := raftboxNewAdapter({connect})")];
     for name in [NAMES.read, NAMES.write, NAMES.cas, NAMES.delete, NAMES.rejected] {
         if functions.contains(&name) {

@@ -28,6 +28,7 @@ impl Toolchain {
     pub(super) fn with_assertions(&self, package: &Package, flags: &Flags) -> Flags {
         let mut flags = flags.clone();
         let uses_sdk = std::fs::read_to_string(package.module.join("go.mod")).is_ok_and(|text| text.contains(MODULE));
+        // The SDK prints its assertions, so it needs the *steady* Go runtime, in which printing does not change a run.
         if !uses_sdk || !flags.is_steady() {
             return flags;
         }
@@ -127,7 +128,8 @@ pub(super) fn declarations_file(sibling: &str, lines: &str) -> Option<String> {
     let masked = code::masked(sibling);
     let (_, name) = code::package(&masked)?;
 
-    // A child's standard output can be a pipe to its parent, but `/dev/stdout` is always the output of the run.
+    // A child process's standard output can be a pipe to its parent, but `/dev/stdout` is always the output of the run.
+    // The flag 1 of `Open` is `O_WRONLY`.
     let quoted = json!(lines);
     let write = format!(
         "fd, _ := raftboxOS.Open(\"/dev/stdout\", 1, 0); raftboxOS.Write(fd, []byte({quoted})); raftboxOS.Close(fd)"

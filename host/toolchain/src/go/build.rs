@@ -92,7 +92,7 @@ impl Toolchain {
                 Err(ProgramError(errors)) => errors,
             };
 
-            // Suspect a tap first. It is blamed only if the build succeeds without taps.
+            // Suspect a tap first. The user gets a note about the tap only if the build succeeds without taps.
             if let Some(path) = overlay.tapped_packages.iter().find(|path| has_error_in(&errors, path)) {
                 let untapped_flags = Flags { tap: Some(false), ..user_flags.clone() };
                 let mut wasm = self.compile(kind, package, &untapped_flags, root_changes)?;

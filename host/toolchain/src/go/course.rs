@@ -1,6 +1,7 @@
 //! Adds hooks to the Raft lab of a university course, such as MIT's 6.5840, so that raftbox can check its RPCs.
 //!
-//! `modules` calls [`add_hooks`] for each build of tests. A lab is recognised by its code, not by its paths:
+//! A *lab* is the course's programming assignment: the student's Raft, with the course's simulated network and tests.
+//! `modules.rs` calls [`add_hooks`] for each build of tests. A lab is recognised by its code, not by its paths:
 //!
 //! | package | recognised by | gets |
 //! |---|---|---|
@@ -85,7 +86,8 @@ pub(super) fn add_hooks(sources: &[SourceFile]) -> Option<Vec<SourceFile>> {
 
 /// Returns a note for the user if the sources look like a lab, although [`add_hooks`] has failed.
 pub(super) fn note_on_unwatched_lab(sources: &[SourceFile]) -> Option<BuildNote> {
-    // The hooks need the brace too, because they add a field after it. This note does not.
+    // `add_hooks` needs the brace of `CLIENT_END`, because it adds a field after it. This search omits the brace, so
+    // that it also finds a lab with another layout.
     let (network, _) = sources.iter().find(|(_, text)| text.contains(CLIENT_END.trim_end_matches(" {")))?;
     let masked_sources: Vec<String> = sources.iter().map(|(_, text)| code::masked(text)).collect();
     let all_functions = masked_sources.iter().flat_map(|masked| functions(masked));

@@ -26,7 +26,7 @@ const TOOLEXEC_SOURCE: &str = include_str!("../../go/toolexec.go");
 /// Switches the optimiser off for the named packages, for the user's modules, and for each package with `raft` in its
 /// path.
 ///
-/// Inlining goes too. Otherwise an inlined call lacks some variables, and that of an inlined closure is never written.
+/// `-l` also switches inlining off. Otherwise the debugger would miss variables of inlined calls and closures.
 const UNOPTIMISED_FLAGS: [&str; 3] = ["-gcflags=-N -l", "-gcflags=work=-N -l", "-gcflags=...raft...=-N -l"];
 
 impl Toolchain {

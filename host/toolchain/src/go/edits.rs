@@ -27,7 +27,7 @@ pub(super) use edit_list;
 pub(super) const SYSTEM: EditList<'_> = edit_list!("system.edits");
 /// The edits that make the runtime *steady*, so that printing does not change a run. Failpoints need them.
 pub(super) const STEADY: EditList<'_> = edit_list!("steady.edits");
-/// The edits that the hooks in the Raft lab of a course need.
+/// The edits that raftbox needs to watch the RPCs in a university course's Raft assignment (a *lab*).
 pub(super) const WATCH: EditList<'_> = edit_list!("watch.edits");
 
 /// The minor version of the first Go with the files that `copies.edits` needs.
@@ -35,7 +35,8 @@ const FIRST_WITH_COPIES: u32 = 26;
 
 /// Returns the edits of the standard library, in the order in which they apply.
 ///
-/// A build that reproduces the runs of an earlier release lacks some. `minor_version` is that of Go.
+/// `quirks` names the differences of an earlier release of raftbox. A build that reproduces the runs of that release
+/// leaves out the newer edits. `minor_version` is that of Go.
 pub(super) fn for_library(quirks: Quirks, minor_version: u32, user_replaces_runtime: bool) -> Vec<EditList<'static>> {
     let has_current_library = !quirks.library_of_0_1_3;
     // Each list has the condition under which it applies.

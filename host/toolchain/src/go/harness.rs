@@ -107,6 +107,7 @@ fn list_names(program: &Program, settings: &Settings, pattern: &str) -> Option<V
     let run_with_list_flag = |pattern: &str| {
         let mut settings = settings.clone();
         settings.args.insert(1, format!("-test.list={}", if pattern.is_empty() { "." } else { pattern }));
+        // The listing always runs with seed 0.
         let Outcome { ending, output, .. } = program.run(&settings, 0, Schedule::USUAL).ok()?;
         if ending == Ending::Exit(0) { Some(String::from_utf8_lossy(&output).into_owned()) } else { None }
     };
@@ -115,8 +116,9 @@ fn list_names(program: &Program, settings: &Settings, pattern: &str) -> Option<V
 
 /// Returns the names in the output of `-test.list`, each once.
 ///
-/// The program can print its own text too. So `loading... TestA` may end with a listed name, and `in TestMain` may not.
-/// To tell them apart, `list_nothing` returns the program's output for a pattern that matches no test.
+/// The program can print its own text too. In `loading... TestA`, a listed name follows such text, whereas `in
+/// TestMain` is only the program's own line. To tell them apart, `list_nothing` returns the program's output for a
+/// pattern that matches no test.
 fn parse_names(listing: &str, list_nothing: &dyn Fn() -> Option<String>) -> Option<Vec<String>> {
     let mut cached_own_output = None;
     let mut names: Vec<String> = Vec::new();
@@ -157,7 +159,7 @@ pub fn selecting(settings: &Settings, pattern: &str) -> Settings {
 
 /// Lets parallel tests overlap as on four cores. Go would run one at a time, because it sees one processor.
 pub fn allow_overlap(settings: &mut Settings, wasm: &[u8]) {
-    // The linker removes this function unless a test calls it. A flag of the user comes later, and wins.
+    // The linker removes `t.Parallel` unless a test calls it. A flag of the user comes later, and wins.
     if memchr::memmem::find(wasm, b"testing.(*T).Parallel").is_some() {
         settings.args.insert(1, "-test.parallel=4".into());
     }
@@ -168,13 +170,14 @@ pub fn install(settings: &mut Settings) {
     settings.args[0].insert_str(0, Settings::PROGRAMS);
 }
 
-/// Whether any test of a program calls `t.Skip`. Otherwise the linker has removed this function.
+/// Whether any test of a program calls `t.Skip`. If none does, the linker has removed `SkipNow`.
 #[must_use]
 pub fn can_skip(wasm: &[u8]) -> bool {
     memchr::memmem::find(wasm, b"testing.(*common).SkipNow").is_some()
 }
 
-/// Counts the tests in the `-v` output of a process that has exited with code 0.
+/// Returns the *census* of a process that has exited with code 0: which tests ran, and which were left out. `output` is
+/// what the process printed with `-v`.
 ///
 /// `selection` describes the tests that it was to run. It is reported if the process exits before any has started.
 #[must_use]

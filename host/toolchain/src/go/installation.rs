@@ -29,7 +29,7 @@ pub(super) struct Installation {
     pub(super) version: GoVersion,
     /// `GOROOT`, or a symlink to it.
     pub(super) root: PathBuf,
-    /// Whether the command `go` in the path would use another root.
+    /// Whether `GOROOT` must be set for this Go, because the `go` in `PATH` would use another one.
     needs_root: bool,
 }
 
@@ -47,7 +47,7 @@ pub(super) struct AdaptedGo {
 pub(super) struct Overlay {
     /// The JSON file that lists them for the compiler.
     pub(super) file: PathBuf,
-    /// The edits that it lacks.
+    /// The `.edits` files that were left out, each with the feature that is lost.
     pub(super) lost: Vec<LostEdits>,
     /// Whether the user's own overlay is the reason for the lost edits.
     yields_to_user: bool,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
 /// The most instructions that a program may run without waiting. It is high, because tests with `testing/synctest`
-/// never wait for the host. Their own timeout ends them earlier.
+/// never wait for the host. Go's own timeout ends such a test before it reaches this limit.
 pub const WORK_MAX: u64 = 10_000_000_000_000;
 /// The path at which a program finds the time zones that come with Go.
 const ZONEINFO_PATH: &str = "/usr/share/zoneinfo.zip";
@@ -40,7 +40,8 @@ impl Layout {
             // No timeout of raftbox: Go's own `-test.timeout` ends the test, and prints the stacks.
             timeout: u64::MAX,
             work: WORK_MAX,
-            // A seed that an earlier release has printed needs the simulator's timing of that release.
+            // A *schedule* is a version of the rules that turn a seed into a run. A seed from an earlier release needs
+            // the schedule of that release, so it switches the newer ones off.
             has_schedule_5: !quirks.host_before_schedule_5,
             has_schedule_6: !quirks.host_before_schedule_6,
             has_schedule_7: !quirks.host_before_schedule_7,

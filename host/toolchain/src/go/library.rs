@@ -235,7 +235,7 @@ impl Library {
         Ok(())
     }
 
-    /// Compiles a file for Linux. Go would skip a name such as `sock_linux.go`, so that changes.
+    /// Makes Go compile a file for Linux. Go would skip a name such as `sock_linux.go`, so it becomes `sock_linux_.go`.
     fn enable_linux_file(&mut self, package: &str, file: &str) {
         let text = linux_files::for_all_systems(self.text(file));
         self.write(package, &linux_files::name_for_all_systems(file), text);

@@ -21,7 +21,7 @@ use std::path::PathBuf;
 /// The Go module of a package.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Module {
-    /// It is empty for sources without a module.
+    /// The module's path, as in `go.mod`. It is empty for sources without a module.
     pub(super) path: String,
     pub(super) version: String,
     pub(super) folder: PathBuf,
@@ -57,7 +57,8 @@ impl ListedPackage {
         fs::read(self.folder.join(file)).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default()
     }
 
-    /// Whether it has functions in assembler, or includes some. An empty file only allows declarations without a body.
+    /// Whether it has functions in assembler, or includes some. An empty `.s` file does not count: it only makes Go
+    /// accept functions without a body.
     pub(super) fn has_assembler(&self) -> bool {
         self.assembler.iter().map(|file| self.read(file)).any(|text| text.contains("TEXT") || text.contains(".s\""))
     }
@@ -105,7 +106,8 @@ impl Toolchain {
         let standard_folders = output.lines().filter(|line| !line.is_empty() && !line.contains('\t'));
         inputs.packages.extend(standard_folders.map(PathBuf::from));
 
-        // People also edit Go's cache of modules, to try a fix in a library. They add no embedded files there.
+        // Packages in Go's module cache are inputs too, because users edit them to try a fix in a library. Elsewhere, a
+        // new file could also match a pattern of `go:embed`, so the list of inputs is then incomplete.
         for package in listing.values() {
             inputs.packages.insert(package.folder.clone());
             if package.folder.starts_with(&self.module_cache) {

@@ -149,7 +149,8 @@ fn describe(packages: &BuildPackages<'_>, chosen: &ChosenPackage<'_>, native_cod
     lines.join("\n  ")
 }
 
-/// Looks for a custom build tag on all files of `importer` that import a package. That tag switches the import.
+/// Looks for a custom build tag that is on each file of `importer` that imports a package. With that tag, the user can
+/// switch the import off.
 fn hint_on_avoiding_import(importer: &ListedPackage, imported_path: &str) -> Option<String> {
     let texts = importer.files.iter().map(|file| importer.read(file));
     let importing_texts: Vec<String> = texts.filter(|text| text.contains(&format!("\"{imported_path}\""))).collect();

@@ -44,7 +44,7 @@ pub(super) struct EditedLibrary {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct LostEdits {
     pub(super) file: String,
-    /// The thing that it would give to programs.
+    /// The feature that its edits provide, in words for the user.
     pub(super) purpose: String,
 }
 

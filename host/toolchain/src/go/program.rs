@@ -30,9 +30,9 @@ pub struct Program {
     /// The compiled WebAssembly.
     #[serde(skip)]
     pub module: Vec<u8>,
-    /// The folders that it sees.
+    /// The folders of the user's machine that the program can read.
     pub layout: Layout,
-    /// Its optional operations, if it is an adapter.
+    /// Its optional operations, if it is an *adapter*: the user's library through which raftbox calls their servers.
     pub operations: Operations,
     /// The warnings of its build.
     pub warnings: Vec<String>,
@@ -74,7 +74,7 @@ impl Inputs {
         hash_stamps(&self.stamps())
     }
 
-    /// Returns that hash, unless a file may have changed during the step whose result `memo` is to keep.
+    /// Returns that hash, unless a file may have changed during the build whose result `memo` will cache.
     pub(super) fn hash_if_settled(&self, memo: &Memo) -> Option<u64> {
         let stamps = self.stamps();
         if stamps.values().all(|stamp| memo.is_older_than_step(stamp)) { Some(hash_stamps(&stamps)) } else { None }

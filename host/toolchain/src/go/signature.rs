@@ -194,6 +194,7 @@ mod tests {
 
     #[test]
     fn statements_get_the_names_of_a_function_however_it_is_written() {
+        // Each case has the source, the template, and the expected end of the changed source.
         let cases = [
             (
                 "\nfunc (r *R) F(a interface{}) (int, bool) {\n}",

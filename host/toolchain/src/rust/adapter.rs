@@ -114,7 +114,7 @@ impl Cargo {
             libraries(messages).find(|(message, _)| message["target"]["name"] == "tokio" && has_runtime(message));
         let text = format!("{SOURCE}\n{}", main_function(functions, tokio.is_some()));
 
-        // A library has the hashes of its dependencies, so it changes with them.
+        // An `.rlib` contains the hashes of its dependencies, so its bytes change whenever they do.
         let library = fs::read(rlib).map_err(|error| ProgramError(format!("{rlib}: {error}")))?;
         let inputs = format!("{:032x}", xxhash_rust::xxh3::xxh3_128(&[text.as_bytes(), &library].concat()));
         let folder = Path::new(rlib).with_extension("adapter");
@@ -222,9 +222,12 @@ fn main_function(functions: &[Function<'_>], has_tokio: bool) -> String {
         None => "Ok(call.address.to_owned())".into(),
     };
 
-    // A read has no effect in any case, so its errors can have another type.
+    // `rejected` says whether an error proves that an operation had no effect. A read never has one, so its errors skip
+    // that function, and can have another type.
     let rejected = if find(NAMES.rejected).is_some() { "adapter::rejected(&error)" } else { "false" };
     let mut arms = Vec::new();
+    // Each row has the function, its arguments, the constructor of `Reply` for its result, and the expression that says
+    // whether its error is a rejection.
     for (name, arguments, reply, rejected) in [
         (NAMES.read, "client, call.key", "value", "false"),
         (NAMES.write, "client, call.key, call.value", "done", rejected),

@@ -41,7 +41,8 @@ pub struct Artifact {
     pub package: PathBuf,
     /// The WebAssembly module. It is empty if raftbox can run no test of this target.
     pub module: Vec<u8>,
-    /// The tests that it lacks. It may still have those with [`Reason::Cfg`].
+    /// The tests that plain cargo would run, and that this program lacks. An entry with [`Reason::Cfg`] is only a
+    /// guess: the program may have that test after all.
     pub left_out: LeftOut,
     /// The environment variables that cargo gives it, if it is a test.
     pub(super) cargo_variables: Variables,
@@ -104,7 +105,7 @@ impl Cargo {
         Workspace { folder: self.workspace.to_string_lossy().into(), packages }
     }
 
-    /// Returns a note for each feature that the wrapper has left out of a crate in the messages, and warns of it.
+    /// Returns a note for each feature that raftbox's wrapper of rustc has left out of a crate, and warns of it.
     fn lost_features_of_crates(&self, messages: &[Value]) -> Vec<BuildNote> {
         // The order of cargo's messages varies from build to build, and the module must not.
         let ids = messages.iter().filter_map(|message| message["package_id"].as_str());
@@ -116,7 +117,8 @@ impl Cargo {
                 fs::read_to_string(lost_features_file(&self.build_folder, name, version)).unwrap_or_default();
             for feature in features.lines() {
                 let note = BuildNote::lost_feature(&format!("{name} {version}"), feature);
-                // The wrapper has warned of a tap already, and has named the versions that it fits.
+                // A *tap* makes a Raft library report what each node does. The wrapper has already warned of a missing
+                // one.
                 if feature != TAP_FEATURE {
                     eprintln!("warning: {}", note.warning);
                 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 
-/// The warnings that the user has seen. Cargo repeats those of a crate in each command that needs it.
+/// The warnings that the user has seen. Cargo repeats a crate's warnings in each command that uses the crate.
 static PRINTED_WARNINGS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Runs a command, and returns its standard output. Its error messages become the failure.

@@ -67,7 +67,8 @@ impl Cargo {
     }
 }
 
-/// Returns the flags of cargo that switch the optimiser off for the packages with variables, given the usual build.
+/// Returns the flags of cargo that switch the optimiser off for the packages whose variables the debugger shows.
+/// `messages` are cargo's messages about the usual build. The ID of a local package begins with `path+`.
 fn unoptimised_flags(messages: &[Value]) -> Vec<String> {
     let has_variables =
         |id: &&str| id.starts_with("path+") || native::package(id).is_some_and(|(name, _)| name.contains("raft"));

@@ -73,7 +73,7 @@ impl Tests {
         }
         let has_any_flag = |flags: &[&str]| settings.args.iter().any(|arg| flags.contains(&arg.as_str()));
 
-        // The list does not mark ignored tests, so they need a second one, unless the user wants to run them.
+        // `--list` does not mark ignored tests. So a second call lists those, unless the user wants to run them.
         let names = list_names(program, settings, &["--list"])?;
         let runs_ignored = has_any_flag(&["--ignored", "--include-ignored"]);
         let ignored = if runs_ignored { Vec::new() } else { list_names(program, settings, &["--list", "--ignored"])? };
@@ -234,8 +234,8 @@ fn run_group(group: &[&str], run_instance: RunInstance<'_>) -> Result<(Instance,
     let mut outcome = run_instance(group)?;
     let mut results = extract_results(&mut outcome.output);
 
-    // An instance can end while no test runs, and some test must report that. Before any has started, it is the first.
-    // If a thread outlives its test and crashes, it is the last that started.
+    // An instance can end while no test runs, and some test must take the blame. If none has started, the first test of
+    // the group does. If a thread outlives its test and crashes, the last test that started does.
     let has_crashed = matches!(outcome.ending, Ending::Exit(1..) | Ending::Trap(_));
     let all_passed = results.iter().all(|test| test.status == TestStatus::Passed);
     match results.last_mut() {
@@ -508,6 +508,7 @@ pub fn run_with_syscall_races(
     run: &dyn Fn(&Settings) -> Result<Outcome, ProgramError>,
 ) -> Result<Outcome, ProgramError> {
     let first = run(settings)?;
+    // The parity of the seed's bits selects that half.
     let has_odd_parity = !seed.count_ones().is_multiple_of(2);
     let runs_again = has_odd_parity && first.ending == Ending::Exit(0) && first.interruptions.has_contended_calls;
     if !runs_again {
@@ -547,6 +548,9 @@ mod tests {
     use super::*;
 
     /// Runs tests that do what their names say. Returns the number of failed ones, and the census.
+    ///
+    /// `exits` ends its process with code 0. `crashes_later` passes, but its process then exits with code 1.
+    /// `needs_a_fresh_process` fails after `passes` in the same process. With seed 2, all tests share one process.
     fn run(seed: u64, names: &[&str]) -> (usize, Census) {
         let selected =
             names.iter().map(|name| ListedTest { name: (*name).to_owned(), is_ignored: *name == "ignored" }).collect();

@@ -54,7 +54,7 @@ pub(super) fn choose(folder: &Path, cache: &Path) -> Result<(Rust, Vec<BuildNote
             }
             Err(reason) => (own.to_string(), reason),
         },
-        // Without rustup, no pin can be the cause, and no other Rust can help.
+        // Without rustup, the cause cannot be a pinned toolchain that is missing, and there is no other Rust to try.
         Err(failure) if list_toolchains(folder).is_none() => return Err(failure),
         Err(ProgramError(errors)) => ("the Rust of this folder".into(), first_line(&errors).to_owned()),
     };
@@ -145,7 +145,8 @@ impl Rust {
             lost_features(&misses).map_err(|miss| format!("its standard library has changed: {miss}"))?;
         self.install_part("target", LIBC_TARGET, LIBC_TARGET)?;
 
-        // An edit can fit, and yet use a name that is gone. A tested Rust builds its library after the quick checks.
+        // An edit can fit, and yet use a name that is gone. So an untested Rust must build its library now. A tested
+        // one builds it later, with the user's code.
         if self.is_tested() { Ok(()) } else { self.try_to_build_library(cache) }
     }
 
@@ -166,12 +167,12 @@ impl Rust {
         Err(reason)
     }
 
-    /// Has rustup add the sources from which raftbox builds the standard library.
+    /// Runs rustup to add the sources from which raftbox builds the standard library.
     pub(super) fn install_sources(&self) -> Result<(), String> {
         self.install_part("component", "rust-src", "src/rust/library")
     }
 
-    /// Has rustup add a target or a component, unless its `path` in `rustlib` exists.
+    /// Runs rustup to add a part, whose `kind` is `target` or `component`, unless its `path` in `rustlib` exists.
     fn install_part(&self, kind: &str, name: &str, path: &str) -> Result<(), String> {
         // rustup fails if two processes add a part at the same time. Some systems cannot lock a folder, and go on
         // without.

@@ -79,7 +79,8 @@ impl Limits {
                 self.warnings.push(edge.describe(&untested, lock_file));
             }
         } else if let Some(Tap { patch, .. }) = Tap::of(name, version) {
-            // The wrapper leaves other minor versions without a tap, and says so.
+            // A *tap* is a patch that makes a Raft library report what each node does. Other minor versions get no tap,
+            // and the build itself warns of that.
             if patch.has_minor_version_of(version)
                 && let Some(untested) = tested::warning(version, patch.versions)
             {
@@ -124,7 +125,7 @@ pub(super) struct Outdated {
 }
 
 impl Outdated {
-    /// Whether its dependent is another package with one of these names.
+    /// Whether the package that depends on this one has one of these names. A root has no such package.
     pub(super) fn is_used_by(&self, names: &BTreeSet<String>) -> bool {
         self.dependent != self.release.name && names.contains(&self.dependent)
     }
@@ -315,6 +316,8 @@ mod tests {
 
     #[test]
     fn a_compiler_ends_only_the_refusals_of_c() {
+        // Each row has a dependency, and a part of its error without and with a C compiler. An empty text means no
+        // error: raftbox replaces mimalloc with the system's allocator, and builds reqwest without native-tls.
         for (name, without, with) in [
             ("ring v0.17.0", "pip install ziglang", ""),
             ("libsqlite3-sys v0.41.0", "pip install ziglang", ""),

@@ -175,7 +175,8 @@ impl Draft<'_> {
         while let Some(outdated) = self.outdated()?.into_iter().find(|outdated| !tried.contains(&outdated.release)) {
             tried.insert(outdated.release.clone());
 
-            // Skip the dependencies of a package that could not be updated: the old mio of an old tokio is no news.
+            // Skip the dependencies of a package that could not be updated: if tokio stays old, its old mio needs no
+            // error of its own.
             if !outdated.is_used_by(&refused_names)
                 && let Err(cause) = self.update_outdated(&outdated, &mut updated_holders)
             {

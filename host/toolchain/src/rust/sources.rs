@@ -24,7 +24,7 @@ pub(super) struct Crate<'a> {
     /// The conditions that hold, as `rustc --print=cfg` writes them.
     pub(super) cfg: Vec<String>,
     pub(super) workspace: &'a Path,
-    /// The reason why raftbox runs none of its tests, if that is so.
+    /// The reason why raftbox runs none of its tests, as for a procedural macro. `None` for an ordinary crate.
     pub(super) reason: Option<Reason>,
 }
 

@@ -10,7 +10,7 @@
 //!
 //! Each function takes the unread `rest` of the text, and advances it. Any text is accepted, also an incomplete one.
 //!
-//! `syn` is no option: if a program links it, cargo builds it and `proc-macro2` a second time.
+//! raftbox avoids `syn`, because cargo would then build it and `proc-macro2` a second time.
 
 /// A token of Rust source. Plain comments and character literals are skipped.
 #[derive(Debug, PartialEq, Eq)]

@@ -146,6 +146,7 @@ mod tests {
 
     #[test]
     fn only_an_overflow_that_64_bits_avoid_gets_a_note() {
+        // Each row has the code, rustc's label for it, and whether a 64-bit `usize` would avoid the error.
         for (code, label, is_wide) in [
             ("if len > 1 << 32 {", "attempt to shift left by `32_i32`, which", true),
             ("let a: u32 = 1 << 32;", "attempt to shift left by `32_i32`, which", false),
