@@ -1,5 +1,5 @@
-//! Branches: variants of one run with different *interventions*, the steps that a user adds in the page, such as a
-//! crash.
+//! Branches: variants of one run with different *interventions*, the actions that a user adds to the run in raftbox's
+//! web page, such as a crash.
 //!
 //! A [`Tree`] contains all branches of a run. The first branch is the original run, and never changes. An intervention
 //! at an event of a branch creates a new branch. It equals its parent up to this event. If nobody has seen later events
@@ -13,7 +13,7 @@
 //! ```
 //!
 //! A branch is data: a name, the event at which it left its parent, and its interventions. [`Tree::plan`] returns its
-//! plan, which runs like any other plan.
+//! *plan*: the scenario, the seed and the interventions, which together determine a run.
 
 use raftbox_event::Micros;
 use raftbox_event::units::Span;
@@ -88,7 +88,7 @@ pub enum Wrong {
         /// The reason.
         why: &'static str,
     },
-    /// The stored tree is not valid.
+    /// The stored tree is not valid. The fields are the number of the wrong branch, and its mistake.
     #[error("branch {0} {1}")]
     Stored(usize, &'static str),
 }
@@ -217,7 +217,7 @@ impl Tree {
         }
     }
 
-    /// Returns a similar name that no branch has.
+    /// Returns `name`, with a number such as ` (2)` if another branch has that name.
     fn unused_name(&self, name: &str) -> String {
         // The shortened name leaves room for a number.
         let name: String = name.chars().filter(|c| !c.is_control()).take(NAME_MAX - 10).collect();
@@ -350,6 +350,7 @@ mod tests {
         let at = |at| Step { when: When::At(Span(at)), act: crash(1) };
         let interventions = vec![at(100), at(200)];
         let mut tree = Tree::new(Plan { scenario: Scenario::default(), seed: 1, interventions });
+        // The new crash comes after 10 events, at 150 µs. So the step at 100 µs stays, and the one at 200 µs goes.
         let one = tree.act(0, 10, 150, crash(2)).unwrap();
         assert_eq!(whens(&tree, one), ["crash S1 at 100us", "crash S2 after 10 events"]);
     }

@@ -134,7 +134,7 @@ fn compile_wasm(scenario: &Scenario, modules: &[Module]) -> Result<EngineFactory
     for module in modules_in_use(scenario, modules) {
         let guest =
             raftbox_gate::admit(&module.bytes, Some(memory_bytes)).unwrap_or_else(|refusal| panic!("{refusal}"));
-        // `metered` gives each turn a budget, so that an endless loop in the guest traps.
+        // `metered` gives each turn (one call of the guest) a budget, so that an endless loop in the guest traps.
         guests.push(guest.metered());
     }
 
@@ -204,7 +204,8 @@ impl<E: Engine<Turn>> Campaign<E> {
         let (mut scenario, seed) =
             Scenario::read_seeded("the scenario", text, None, None).unwrap_or_else(|mistake| panic!("{mistake}"));
 
-        // The keys in the text win over the settings that seeds draw, and over the guest's declaration.
+        // The keys in the text win over the settings that each seed would choose at random, and over the guest's
+        // declaration.
         let written = OwnFile { text, variant: None };
         scenario.prefer_written_settings(written);
         scenario.fit(&self.declaration, written);
@@ -305,7 +306,7 @@ impl<E: Engine<Turn>> Campaign<E> {
         About { name: self.scenario.name.clone(), ..About::default() }
     }
 
-    /// Returns the search of its seeds. A campaign has no shards.
+    /// Returns the search that runs its seeds. A campaign is never split among machines, so it is shard 1 of 1.
     fn search(&self) -> Result<Search<'_>, Abort> {
         static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
@@ -319,7 +320,8 @@ impl<E: Engine<Turn>> Campaign<E> {
             panic!("every node halted at boot: {reason}; check the settings from `set`");
         }
 
-        // A campaign keeps no ledger of results, so its runs need no name, and have no earlier results.
+        // A campaign keeps no ledger, the file with the result of each seed. So its runs need no name, and have no
+        // earlier results.
         let subject = Searchable {
             inputs: None,
             forecast: None,
@@ -359,7 +361,8 @@ impl<E: Engine<Turn>> Campaign<E> {
         self.search().unwrap_or_else(|abort| panic!("{abort}")).check();
     }
 
-    /// Returns the message for a report with failures. It has the shortest run of each cause.
+    /// Returns the message for a report with failures. It groups similar failures, and names the shortest run of each
+    /// group.
     #[must_use]
     pub fn message(&self, report: &Report) -> Option<String> {
         let failures = report.broken.iter().map(|(seed, broken)| (*seed, compat::failures::load(broken)));

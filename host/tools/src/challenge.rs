@@ -1,9 +1,10 @@
-//! Judges attempts at the challenges. The page and the command both call this code, so their verdicts agree.
+//! Judges attempts at the challenges. raftbox's web page and its command line both call this code, so their verdicts
+//! agree.
 //!
 //! A *challenge* gives a student a scenario whose nodes have a bug, and a property to violate. A *move* is one action
-//! of the student, which a plan stores as an intervention. An *attempt* is a plan whose scenario has the name of a
-//! challenge's scenario. It solves the challenge if it has the challenge's setup, and violates the property within the
-//! allowed number of moves.
+//! of the student, such as a crash. A *plan* has the inputs of a run: a scenario, a seed, and the moves as its
+//! `interventions`. An *attempt* is a plan whose scenario has the name of a challenge's scenario. It solves the
+//! challenge if it has the challenge's setup, and violates the property within the allowed number of moves.
 //!
 //! | file | content |
 //! |---|---|
@@ -57,15 +58,15 @@ pub struct Verdict {
 
 /// The part of a challenge that a verdict needs. It has no hint and no solution.
 ///
-/// The page passes it to its module, which must not contain the challenges: a teacher can publish it without the
-/// answers.
+/// The web page passes it to its WebAssembly module. That module must not contain the challenges, so that a teacher can
+/// publish it without the answers.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Task {
     name: String,
     scenario: String,
     /// The property to violate.
     violates: Option<String>,
-    /// The most moves.
+    /// The maximum number of moves in a solution.
     moves: usize,
 }
 
@@ -92,13 +93,13 @@ pub struct Attempt {
 }
 
 impl Attempt {
-    /// Returns `None` if the scenario of the plan belongs to no challenge.
+    /// Returns a plan as an attempt at a built-in challenge, or `None` if its scenario belongs to none.
     #[must_use]
     pub fn of(plan: &Plan) -> Option<Self> {
         Self::at(Task::built_in(&plan.scenario.name)?, plan)
     }
 
-    /// Returns `None` if the plan has another scenario than the task.
+    /// Returns a plan as an attempt at this task, or `None` if it has another scenario than the task.
     #[must_use]
     pub fn at(task: Task, plan: &Plan) -> Option<Self> {
         if plan.scenario.name != task.scenario {
@@ -110,8 +111,9 @@ impl Attempt {
             changes.insert(0, "seed".into());
         }
 
-        // At the end of `for`, raftbox heals all faults, which would be a free move. Earlier releases did that within
-        // seconds, and their solutions may depend on it.
+        // At the end of the scenario's duration, raftbox heals all faults, which would be a free move. So later
+        // violations do not count. Scenarios of earlier releases lasted only seconds, and their solutions may need that
+        // healing. They have no deadline.
         let is_current =
             Scenario::built_in(&task.scenario, None).is_ok_and(|own| own.duration == plan.scenario.duration);
         let deadline = if is_current { plan.scenario.duration.0 } else { Micros::MAX };
@@ -144,7 +146,7 @@ impl Attempt {
         (breach.at < self.deadline).then_some(breach)
     }
 
-    /// Judges the attempt by the rulings of its run.
+    /// Judges the attempt. `rulings` has the result of each property in its run.
     #[must_use]
     pub fn verdict(&self, rulings: &[Ruling]) -> Verdict {
         let moves = format_moves(self.moves);
@@ -180,7 +182,8 @@ fn format_changes(keys: &[String]) -> String {
 
 /// Returns the keys in which a scenario differs from the built-in one with its name.
 ///
-/// A link of an earlier release has the scenario of that release, which is no change by the student.
+/// A student hands in a link to their run. If an earlier release made that link, it has the scenario of that release,
+/// which does not count as a change.
 fn changes_from_built_in(scenario: &Scenario) -> Vec<String> {
     let changes_from = |library: Library<'_>| {
         let Ok(built_in) = library.built_in(&scenario.name, None) else { return vec!["scenario".to_owned()] };

@@ -1,13 +1,13 @@
-//! Runs a guest in known situations: public reports, the situations that teach Raft, the tests of a course, and random
-//! faults.
+//! Runs a *guest*, a Raft node that is written for raftbox, in known situations: public bug reports, the situations
+//! that teach Raft, the tests of a course, and random faults.
 //!
 //! Each scenario says how a correct node behaves. But many of them need something that not every Raft has, such as
 //! changes of members. If the node lacks it, the scenario does not apply. A violated property counts even then, unless
 //! the missing feature causes it.
 //!
-//! The command lists the [`cases`], and judges each one. A guest need not declare its features. `lacks` infers them
-//! from the events of the run, and from the guest's *notes*, its reports of its own state. If one run cannot tell a
-//! missing feature from a bug, a *probe* decides: a run of another scenario, in which that feature must show.
+//! The command line lists the [`cases`], and judges each one. A guest need not declare its features. `lacks` infers
+//! them from the events of the run, and from the guest's *notes*, its reports of its own state. If one run cannot tell
+//! a missing feature from a bug, a *probe* decides: a run of another scenario, in which that feature must show.
 
 mod lacks;
 mod reports;
@@ -42,7 +42,7 @@ pub const GROUPS: [(&str, &str); 4] = [
     (RANDOM_GROUP, "random faults, and random large steps"),
 ];
 
-/// The scenario with random large steps.
+/// The scenario whose runs are *walks*: series of random large steps, such as "S2 wins an election".
 const WALK: &str = "deep";
 /// This number of walks takes about as long as one seed of the other random scenarios.
 const WALKS_PER_SEED: u64 = 25;
@@ -139,8 +139,9 @@ pub enum Verdict {
 }
 
 impl Case {
-    /// Runs the case with a guest of this hash. With a `declaration`, a case that needs more does not apply.
-    /// Returns `None` if `interrupted` became true.
+    /// Runs the case with a guest of this hash. The guest's `declaration` lists the faults that it survives. With one,
+    /// a case that reuses the ID of a node applies only if the list has `replace`. Returns `None` if `interrupted`
+    /// became true.
     ///
     /// # Errors
     /// If the engine failed.
@@ -182,14 +183,15 @@ impl Case {
         runner.allow_for_missing_refusals(&scenario, run)
     }
 
-    /// Returns the rule that a failure breaks: the claim of its property, or the behaviour that the scenario describes.
+    /// Returns the rule that a failure breaks: the sentence that states its property, or the behaviour that the
+    /// scenario describes.
     #[doc(hidden)]
     #[must_use]
     pub fn rule(&self, failure: &Failure) -> String {
         if failure.property != EXPECTATION {
             return raftbox_check::claim(&failure.property).into();
         }
-        // A variant describes only its difference.
+        // The description of a variant has only its difference, so that of its base scenario comes first.
         match scenario(parted(&self.name).0, None) {
             Ok(base) if base.about != self.scenario.about => format!("{} {}", base.about, self.scenario.about),
             _ => self.scenario.about.clone(),
@@ -243,8 +245,8 @@ impl<E: Engine<Turn>> CaseRunner<'_, E> {
         }
         let Some(relaxed_scenario) = without_refusals(scenario) else { return Ok(Some(run.verdict)) };
 
-        // The node either writes no such notes, or wrongly refused nothing. In a split vote, a correct node refuses
-        // a vote.
+        // Either the node never writes such notes, or it has wrongly accepted what it should refuse. A split vote shows
+        // which, because every correct node refuses a vote there.
         let Some(probe) = self.probe("split-vote", scenario)? else { return Ok(None) };
         if probe.features.notes_refusals() {
             return Ok(Some(run.verdict));

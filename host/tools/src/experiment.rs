@@ -1,8 +1,8 @@
-//! The experiments of the page: a scenario as text, a few controls that change it, and its measured runs.
+//! The experiments of raftbox's web page: a scenario as text, a few controls that change it, and its measured runs.
 //!
 //! The text is the only state. A control reads its value from the scenario, and writes it to the text. So a user can
-//! save that text at any time, and the command gives the same numbers for it, unless the page has
-//! lengthened a run that ended during an outage.
+//! save that text at any time, and the command line gives the same numbers for it. The exception is a run that ended
+//! during an outage, because the page lengthens such a run.
 //!
 //! | file | contents |
 //! |---|---|
@@ -25,7 +25,8 @@ use toml::Table;
 /// The name of a text that comes from no file.
 pub const FILE: &str = "scenario.toml";
 
-/// Reads a scenario of guests as the command does, and the seed in it. Only the built-in node has known settings.
+/// Reads a scenario as the command line does, and the seed in it. It rejects nodes that a browser cannot load. The
+/// node's settings are checked only with `has_built_in_node`, because those of other nodes are unknown.
 ///
 /// # Errors
 /// The first mistake, in the words of the command.
@@ -47,7 +48,8 @@ pub fn read(file: &str, text: &str, has_built_in_node: bool) -> Result<(Scenario
         scenario.check_node_settings().map_err(|WrongKey { key, what }| mistake(&key, what))?;
     }
 
-    // An address names a built-in scenario only by its name, and so would lose the changes.
+    // The page's URL has only the name of a built-in scenario, and so would lose the changes. A changed one gets
+    // another name.
     let has_built_in_name = text_of(parted(&scenario.name).0).is_some();
     if has_built_in_name && Scenario::built_in(&scenario.name, None).as_ref() != Ok(&scenario) {
         scenario.name = format!("my-{}", scenario.name);
@@ -72,7 +74,8 @@ pub fn write(scenario: &Scenario) -> String {
         format!("profile = {}\n{keys}", toml::Value::from(base.profile.as_str()))
     };
 
-    // A file cannot remove a key of its profile. The usual profile has none.
+    // A *profile* is a named set of defaults. Write the difference from the scenario's own profile if that reads back
+    // the same. It may not, because a file cannot remove a key of its profile. Then use the default profile.
     if let Ok(profile) = Scenario::read("", "", Some(&own.profile)) {
         let text = difference(&profile);
         if Scenario::read("", &text, None).map(Scenario::with_units).as_ref() == Ok(&own) {

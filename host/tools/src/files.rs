@@ -215,12 +215,13 @@ fn check_replaceable(flag: &str, file: &Path, is_ours: impl Fn(&[u8]) -> bool, w
     }
 }
 
-/// Writes a run file.
+/// Writes a run file, and returns its size.
 pub fn write_run(file: &Path, run: &RunFile) -> Result<u64, Error> {
     write_new("--out", file, &run.write())
 }
 
-/// Writes a temporary file and renames it, so other programs never read an incomplete file.
+/// Writes a temporary file and renames it, so other programs never read an incomplete file. Returns the number of
+/// bytes. `flag` is the option that named the file, for errors.
 pub fn write_new(flag: &str, file: &Path, bytes: &[u8]) -> Result<u64, Error> {
     // The process ID is not unique among machines that share a folder, so the temporary name also has a hash of the
     // content.

@@ -1,9 +1,9 @@
 //! Implements `--harm`, which shows that a broken rule of Raft can reach a client.
 //!
-//! The *wrong step* of a run is its first broken rule, such as a second vote in one term. Its *harm* is a wrong answer
-//! to a client, which often needs further faults at exactly the right events. A *recipe* adds those: it is a
-//! [move](raftbox_scenario::moves) that waits for states of the nodes, and then crashes them or cuts their links.
-//! Correct Raft survives each recipe. So a recipe can miss, but it cannot cause harm by itself.
+//! The *wrong step* of a run is its first broken rule, such as a second vote in one term. The *harm* of that step is a
+//! wrong answer to a client, which often needs further faults at exactly the right events. A *recipe* adds those: it is
+//! a [move](raftbox_scenario::moves), a script that waits for states of the nodes, and then crashes them or cuts their
+//! links. Correct Raft survives each recipe. So a recipe can fail to show harm, but it cannot cause harm by itself.
 //!
 //! [`find`] first tries the unchanged run. It then tries each recipe of the file `recipes`, with each of the `DELAYS`:
 //!
@@ -48,7 +48,7 @@ pub struct Harm {
     pub found: Option<Shrunk>,
     /// The number of tries.
     pub runs: u64,
-    /// The number of those in which the recipe has reached its end.
+    /// The number of tries in which the recipe has reached its end.
     pub completed: u64,
 }
 
@@ -61,7 +61,7 @@ struct Tried {
     found: Option<Shrunk>,
 }
 
-/// The reason why a recipe has ended early.
+/// The reason why a recipe has ended early. It has `Missed` if a state that it waits for never came.
 enum Stop {
     Missed,
     Aborted(Abort),
@@ -79,7 +79,8 @@ struct RecipeRun<'a, E: Engine<Turn>> {
 }
 
 impl<E: Engine<Turn>> RecipeRun<'_, E> {
-    /// Takes one step of the run, unless its fault window has ended.
+    /// Advances the simulation by one step. Fails if the *fault window*, the time in which faults may happen, has
+    /// ended.
     fn step(&mut self) -> Result<(), Stop> {
         let Self { run, servers, runner, .. } = self;
         let goes_on = run.step(|observed| {
@@ -103,13 +104,14 @@ impl<E: Engine<Turn>> RecipeRun<'_, E> {
         self.steps.push(Step { when: When::After(events), act });
     }
 
-    /// Ends the faults that are active at the wrong step. Returns a leader that has then committed some entries of its
-    /// own.
+    /// Ends the faults that are active at the wrong step. Then waits until a leader has committed more than `delay + 1`
+    /// new entries of its own term, and returns that leader.
     fn recover(&mut self, wrong_step: &Breach, delay: u64) -> Result<NodeId, Stop> {
         while self.run.record().trace.at() <= wrong_step.at {
             self.step()?;
         }
 
+        // Two empty lists heal all links.
         self.add_step(Act::Heal(Vec::new(), Vec::new()));
         let nodes = self.servers.nodes().clone();
         for (id, node) in nodes.iter() {
@@ -140,7 +142,8 @@ impl<E: Engine<Turn>> RecipeRun<'_, E> {
         let cast = Cast::new(&self.servers, leader, partners);
         self.runner = Some(Runner::new(recipe.instructions(delay), cast, Variation::default()));
 
-        // A recipe sends no requests and holds no messages, and its patience is the whole fault window.
+        // The runner also serves other moves, which send requests, hold messages and time out. A recipe does none of
+        // that: it may wait for the whole fault window.
         let mut requests = Requests::new(None);
         let is_patience_over = false;
         let is_held = &|_| false;
@@ -181,7 +184,7 @@ fn without_later_faults(header: &Header, wrong_step: &Breach) -> Header {
     let scenario = &mut header.plan.scenario;
     let end_of_faults = Span(wrong_step.at + 1);
 
-    // A step that follows the one before it stays or goes with that step.
+    // A step with `Then` or `Once` is timed from the previous step, so it is kept only if that one is.
     let mut is_kept = true;
     scenario.step.retain(|step| {
         is_kept = match step.when {
@@ -194,7 +197,8 @@ fn without_later_faults(header: &Header, wrong_step: &Breach) -> Header {
 
     scenario.duration.0 += end_of_faults.0;
     if scenario.faults.from >= end_of_faults {
-        // Failpoints that can never fire would leave a run of the repaired program without a result.
+        // The random faults would never begin, so remove them. Otherwise a run of the repaired program could not pass,
+        // because the failpoints that it asks for never fire.
         scenario.faults = Faults::default();
     }
     scenario.faults.until = end_of_faults;

@@ -5,9 +5,11 @@
 //! complete range. [`judge`] runs one seed. [`judge_twice_until`] runs it twice, and compares every event and the
 //! memory of the guests.
 //!
+//! A *plan* is a scenario with a seed. A `Header` adds the *guests*, the WebAssembly modules that its nodes run.
+//!
 //! | file | contents |
 //! |---|---|
-//! | [`causes`] | groups failures by their cause |
+//! | [`causes`] | groups the failures that probably come from one bug |
 //! | `coverage` | the interruptions that the seeds of a test have covered |
 //! | [`ledger`] | saves the result of each seed, one per line |
 //! | [`tally`] | counts the events of a run |
@@ -63,7 +65,7 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// Judges a run that has ended. A replay has no expectations.
+    /// Judges a run that has ended. `expectations` is `None` for the replay of a recorded run.
     #[doc(hidden)]
     #[must_use]
     pub fn of(header: &Header, record: &Record, expectations: Option<&[Expectation]>) -> Self {
@@ -197,7 +199,8 @@ const STEPS_BETWEEN_MEMORY_CHECKS: u64 = 4_096;
 /// Runs the plan of a header twice in parallel, and compares every event. It also compares the memory of the guests at
 /// intervals and at the end. The runs differ if a guest reads its environment, or keeps state over a restart.
 ///
-/// It ends the runs as soon as `interrupted` is true. Equal runs that end by themselves have an outcome.
+/// The inner result has the first difference, or else the outcome of the equal runs. That outcome is `None` if
+/// `interrupted` became true.
 #[inline(never)]
 pub(crate) fn twice_until<E: Engine<Turn>>(
     engines: [Rc<E>; 2],
@@ -306,7 +309,7 @@ fn event_line(at: Micros, event: &Event<'_>) -> String {
 pub struct Hunt<'a> {
     /// The range of seeds.
     pub seeds: Range<u64>,
-    /// The number of this shard, from 0. A shard contains every `shards`-th seed.
+    /// The number of this shard, from 0. A *shard* is one machine's share of the range: every `shards`-th seed.
     pub shard: u64,
     /// The number of shards. 1 runs all seeds.
     pub shards: u64,
@@ -396,7 +399,8 @@ impl Hunt<'_> {
     }
 }
 
-/// Compiles the loops of a hunt here, where the optimiser is on. `instances.rs` in `raftbox-sim` explains it.
+/// Instantiates the generic loops of a hunt in this crate, where the optimiser is on. `instances.rs` in `raftbox-sim`
+/// explains it.
 #[cfg(feature = "wasmtime")]
 mod instances {
     use super::{Abort, AtomicBool, Header, Outcome, Rc, Turn, judge_twice_until, judge_until};

@@ -31,7 +31,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 pub const SAMPLES: u32 = 12;
 /// A failure is rare if at most this number of samples fail.
 const RARE_FAILURES_MAX: u32 = 3;
-/// The time by which a sample may fail later.
+/// A sample counts as failed only if its violation comes at most this long after the original one.
 pub const PATIENCE: Micros = 1_000_000;
 
 /// The samples that go on after some events.
@@ -64,7 +64,7 @@ pub struct Likelihood {
 }
 
 impl Likelihood {
-    /// Describes the rise in a sentence.
+    /// Says when the failure became certain, and when it was last rare.
     #[must_use]
     pub fn words(&self) -> String {
         let describe_time = |point: &Point| match point.events.checked_sub(1) {
@@ -87,7 +87,7 @@ impl Likelihood {
     }
 }
 
-/// A point between two steps at which samples can leave the run.
+/// A point between two steps of the simulation at which samples can leave the run.
 #[derive(Clone, Copy)]
 struct Fork {
     /// The number of events before it.
@@ -127,6 +127,7 @@ pub fn measure<E: Engine<Turn> + 'static>(
         let engine = create_engine();
         Box::new(move |(fork, sample), _| {
             let seed = mix(mix(header.plan.seed) ^ u64::from(sample));
+            // The time for which random faults have already been running at the fork.
             let faults_for = fork.at.saturating_sub(faults_began);
             let mut run = Simulation::forked(engine.clone()?, header, fork.events, faults_for, seed)?;
             Ok(match wanted.run_until_found(&mut run, is_interrupted)? {
@@ -238,6 +239,7 @@ mod tests {
                 Ok::<_, ()>(failures_at(fork))
             };
             let Rise { rare, certain } = find_rise(1_000, &mut count_failures).unwrap();
+            // Two binary searches over 1,000 forks need 10 probes each, and the start needs one.
             assert!(probes <= 21, "{probes}");
             (rare, certain)
         };

@@ -1,8 +1,8 @@
 //! Measures how well a cluster works: how long it is down, how fast it writes, and what that costs.
 //!
-//! Each run gives one number for each [`Quantity`]. All but `recovery` cover only the *fault window*, the
-//! time in which clients work and faults happen (the key `for`). All
-//! times are simulated. The runs of one scenario are a [`Series`], and an experiment compares several of those.
+//! Each run gives one number for each [`Quantity`]. All but `recovery` cover only the *fault window*, the time in which
+//! clients work and faults happen (the key `for`). All times are simulated. The runs of one scenario are a [`Series`],
+//! and an experiment compares several of those.
 //!
 //! ```text
 //! events ──Meter──▶ Measurement ──seeds──▶ Series ──one quantity──▶ Distribution ──▶ table, plot, CSV, JSON
@@ -11,7 +11,7 @@
 //! That window can end during an outage. Its time is then *open*: the outage would have lasted longer. Such a run
 //! counts with its time so far, and is marked.
 //!
-//! The command and the page use this same code. It has no floats, so both give the same digits.
+//! The command line and raftbox's web page use this same code. It has no floats, so both give the same digits.
 //!
 //! | file | contents |
 //! |---|---|
@@ -51,7 +51,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::Not;
 
-/// The numbers of one run. A ledger stores them under these names. A number is missing if the run does not show it.
+/// The numbers of one run. A ledger, the file with the result of each seed, stores them under these names. A number is
+/// missing if the run does not show it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
@@ -82,7 +83,7 @@ pub struct Measurement {
     ends_without_leader: bool,
     #[serde(skip_serializing_if = "Not::not")]
     ends_without_writes: bool,
-    /// The census of each server that was running at the end.
+    /// The memory, tasks and descriptors of each server that was running at the end.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     servers: Vec<(NodeId, Census)>,
 }
@@ -156,7 +157,7 @@ pub(crate) fn command_with_seed([before, after]: &[String; 2], seed: u64) -> Str
     format!("{before}{seed}{after}")
 }
 
-/// Returns the smallest item that is at least as large as this share of a sorted list. So it is always a real item.
+/// Returns a percentile of a sorted list by the nearest-rank method, so the result is always one of its items.
 fn percentile<T>(sorted: &[T], percent: usize) -> Option<&T> {
     sorted.get((sorted.len() * percent).div_ceil(100).saturating_sub(1))
 }

@@ -9,12 +9,13 @@
 //! | passes | fails, or there is none | needed |
 //! | passes | passes | unknown |
 //!
-//! Both functions choose some faults, and then try them in the same way:
+//! A *plan* is a scenario with a seed. Two functions choose some faults of a failing plan, and then try them in the
+//! same way:
 //!
 //! | function | run | faults |
 //! |---|---|---|
-//! | [`find`] | a shrunk run | all, without controls |
-//! | [`try_suspects`] | a long run, whose shrinking would take hundreds of runs | the few that its account points to |
+//! | [`find`] | a run that is reduced to few faults | all, without controls |
+//! | [`try_suspects`] | a long run, whose shrinking would take hundreds of runs | the few that its report points to |
 
 mod candidates;
 mod suspects;

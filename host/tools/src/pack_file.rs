@@ -1,4 +1,5 @@
-//! The bytes of a pack, which holds a built cluster or built tests. `pack.rs` in `raftbox` gives them their meaning.
+//! Encodes and decodes a *pack*: one file that holds a built cluster or built tests. `pack.rs` in `raftbox` defines its
+//! contents.
 //!
 //! A pack has a head, which can be any JSON, and a list of parts. Its first line names the format. The rest is one gzip
 //! stream, which unpacks to a line with the head and the sizes of the parts, and then these parts. With the head

@@ -5,10 +5,10 @@
 //! 1. A line of JSON, the [`Head`].
 //! 2. A line with the [identity](Header::bytes) of the run. The digest of the run starts with these bytes.
 //! 3. The events in their binary form: all events, only the causes, or none.
-//! 4. The guests, compressed.
+//! 4. The *guests*, the WebAssembly modules that the nodes run, compressed.
 //!
-//! The *plan*, a scenario with a seed, is enough to repeat the run. The *causes*, the events that are inputs of nodes,
-//! replay it even with another scheduler. With all events, raftbox
+//! The *plan*, a scenario with a seed, is enough to repeat the run. The *causes* are the events that are inputs of
+//! nodes; all others are *effects*. The causes replay the run even with another scheduler. With all events, raftbox
 //! compares two runs without running them.
 //!
 //! `compat/formats.rs` describes the files of earlier releases.
@@ -97,7 +97,8 @@ pub enum Broken {
         /// The mistake.
         what: String,
     },
-    /// The events are shorter or longer than the head declares.
+    /// The events are shorter or longer than the head declares. The fields are `cut short` or `too long`, the declared
+    /// number of bytes, and the number that follow.
     #[error("this run file is {0}: its first line declares {1} bytes of events, and {2} follow; copy it again")]
     Length(&'static str, u64, u64),
     /// The guests at the end of the file are damaged.
@@ -198,7 +199,7 @@ impl RunFile {
         Self { head, identity, body, guests: Vec::new() }
     }
 
-    /// Returns the header in its open form.
+    /// Returns the header, converted from its stored type to the current one.
     #[doc(hidden)]
     #[must_use]
     pub fn header(&self) -> Header {
@@ -264,7 +265,8 @@ impl RunFile {
         } else {
             split_line(rest).ok_or_else(unterminated)?
         };
-        // The identity is separate from the header, so that the digest hashes its recorded bytes.
+        // The file has the identity beside the header, so that the digest can hash exactly the recorded bytes. Both
+        // must describe the same run.
         let recorded = Header::from_identity(identity);
         if recorded.is_none_or(|recorded| recorded.bytes() != head.header.bytes()) {
             return Err(Broken::Plan {

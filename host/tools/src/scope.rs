@@ -4,9 +4,9 @@
 //! the scope of a search is the sum of those. All reports and the exit code derive from it and from the failures.
 //!
 //! A scope consists of [`Item`]s, each with a [`Topic`], a name and a count. An item with a count of 0 never happened,
-//! and is a [`Gap`]. A gap prevents a pass unless bad luck can explain it. Bad luck explains nothing in a search of
-//! `ENOUGH_SEEDS` or more seeds, and no missing fault in a search without any fault. The code that adds an item only
-//! names the meaning of its [`Absence`], and [`Scope::gaps`] applies this rule:
+//! and is a [`Gap`]. A gap prevents a pass unless bad luck can explain it. Bad luck is no explanation in a search of
+//! `ENOUGH_SEEDS` or more seeds. It also does not explain a missing fault if the search had no fault at all. The code
+//! that adds an item only names the meaning of its [`Absence`], and [`Scope::gaps`] applies this rule:
 //!
 //! ```text
 //! fault   count  absence                         in 5 seeds   in 20 seeds
@@ -17,6 +17,10 @@
 //!
 //! An *excuse* is a failure that does not count, such as the exit of a server after an injected disk error. A *ledger*
 //! is the file with the result of each seed. It stores their scopes, so the serialised names must stay.
+//!
+//! A *move* is a series of faults that waits for states of the nodes. A *kept file* is a regression test that `raftbox
+//! keep` has made from a failure. The *situation* of either is the set of conditions that it should bring about. A
+//! *guest* is a Raft node that is written for raftbox, and a *program* is an ordinary server.
 //!
 //! | file | adds |
 //! |---|---|
@@ -101,10 +105,10 @@ pub enum Topic {
 /// The name of the item that counts tests.
 pub const TESTS: &str = "tests";
 
-/// The meaning of an item that never happened. If runs differ, the variant that is declared last counts, with its
-/// message.
+/// The meaning of an item that never happened. The variants are ordered from the mildest to the worst. If runs differ,
+/// the worst one counts, with its message.
 ///
-/// Ledgers and packs store these names.
+/// Ledgers and packs (files with a built cluster) store the serialised names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Absence {
     /// Nothing: the item is only counted.
@@ -276,7 +280,7 @@ impl fmt::Display for Gap {
 pub struct Scope {
     /// The number of runs of a cluster.
     runs: u64,
-    /// The meaning and the message, if a run had no random fault at all.
+    /// The absence and the message of the gap `ALL_FAULTS`, if a run had no random fault at all.
     #[serde(skip_serializing_if = "Option::is_none")]
     no_faults: Option<(Absence, String)>,
     /// Whether a step has disturbed the cluster.
@@ -364,7 +368,8 @@ impl Scope {
     pub fn gaps(&self) -> Vec<Gap> {
         let mut gaps = Vec::new();
         for (topic, name, item) in self.all_items() {
-            // An empty shard has no run, and the seeds in an old ledger have no scope.
+            // Without any counted run, nothing is known about faults. That happens if this machine's share of a search
+            // has no seed, or if all results come from an old ledger, which stores no scope.
             let is_unknown = self.runs == 0 && matches!(topic, Topic::Fault | Topic::Rate);
             // A checker that was on, and had nothing to examine, is no gap. For example, members need not change.
             let was_idle = topic == Topic::Property && self.examined.has(name);
@@ -383,7 +388,7 @@ impl Scope {
             gaps.insert(0, overall);
         }
 
-        // A kept file aims at one situation, which stands for its faults. It need not reach anything else.
+        // A kept file only has to reach its situation, which already includes the faults that it needs.
         if self.total(Topic::Situation).is_some() {
             gaps.retain(Gap::concerns_kept_file);
         }

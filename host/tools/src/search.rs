@@ -1,4 +1,5 @@
-//! A search runs many seeds of a cluster or a test on all cores. The command, the library and campaigns all use it.
+//! A search runs many seeds of a cluster or a test on all cores. The command line, the library and `Campaign` all use
+//! it.
 //!
 //! The cluster or test is the search's *subject*. Several machines can share a search: each runs one *shard*, every
 //! n-th seed. A *ledger* is a file that keeps the result of each seed, for the next search and for `raftbox merge`.
@@ -20,7 +21,7 @@
 //! | `variables` | `RAFTBOX_SEED` and similar variables |
 //! | `shard` | finds the share of this machine in an array of jobs |
 //! | `collector` | receives the outcomes from the threads, and decides when to stop |
-//! | `observer` | lets the command follow a search |
+//! | `observer` | lets the command line follow a search |
 //! | `summary` | the results of all seeds |
 //! | `ledger_writer` | finds the seeds to skip, and writes the ledger |
 //! | `merge` | reads the results of several machines from their ledgers |
@@ -72,7 +73,7 @@ pub struct Search<'a> {
     settings: Settings,
 }
 
-/// The values of the setters of [`Search`], which describe them.
+/// The options of a search. The setters of [`Search`] describe each one.
 #[derive(Default)]
 struct Settings {
     seeds: Range<u64>,

@@ -1,7 +1,7 @@
-//! The evidence of a solved challenge: two things that cannot both be true, in the words of the first page.
+//! Shows the result of a solved challenge as a *clash*: two things that cannot both be true, in words for beginners.
 //!
-//! The account of a failure explains the first wrong step. A student wants to see the harm that the challenge asked
-//! for:
+//! A *challenge* asks a student to make a buggy Raft violate a property. The usual report of a failure explains the
+//! first broken rule. But the student wants to see the violation (the `Breach`) that the challenge asked for:
 //!
 //! | property | one side | the other side |
 //! |---|---|---|
@@ -84,7 +84,8 @@ struct StaleRead<'a> {
 }
 
 impl Clash {
-    /// Returns `None` for another property, and for a violation that has no two such sides.
+    /// Finds the clash in a recorded run. Returns `None` for a property that the table above lacks, and for a violation
+    /// without two such sides.
     #[must_use]
     pub fn of(recording: &Recording, breach: &Breach) -> Option<Self> {
         let run = Run::of(recording);
@@ -152,7 +153,7 @@ impl<'a> Run<'a> {
             _ => None,
         })?;
 
-        // The first missing entry can be a read, which nobody would miss.
+        // The first missing entry can be a read, whose loss harms no client. So prefer a confirmed write.
         let missing = || self.committed.iter().filter(|entry| entry.index >= first_missing && entry.event <= event);
         let confirmed_write =
             missing().find(|entry| self.is_write(**entry) && self.confirmed_client(**entry).is_some());

@@ -1,4 +1,5 @@
-//! Finds the links and the names in a teacher's list.
+//! Finds the links and the names in a teacher's list of solutions. Each student solves a *challenge* in raftbox's web
+//! page, and hands in a link that encodes their run.
 //!
 //! Such a list comes from an editor, a spreadsheet or mails. So a link can stand anywhere in its line, and the rest of
 //! the line is its name. All of these lines give the name "Ada Lovelace":
@@ -34,7 +35,7 @@ pub struct Submission {
 /// The run that a link names.
 #[allow(clippy::large_enum_variant, reason = "only one exists at a time")]
 pub enum Target {
-    /// The link has a whole plan.
+    /// The link has a whole plan: a scenario, a seed and the student's actions (*moves*).
     Plan(Written),
     /// The link opens a challenge, but has no moves.
     Start(Attempt),
@@ -153,6 +154,7 @@ mod tests {
 
     #[test]
     fn a_name_is_the_rest_of_the_line() {
+        // `@` stands for the link.
         for (line, name) in [
             ("@", ""),
             ("Zoë O'Brien @", "Zoë O'Brien"),

@@ -1,7 +1,7 @@
 //! The results of a search as earlier releases exported them, so that users' code keeps compiling.
 //!
 //! Those releases describe a failure as a [`Broken`], which has only its property, its event and a text. The current
-//! code uses [`Failure`], which also has the facts. `store` converts to the old form, and `load` back.
+//! code uses [`Failure`], which also has structured details. `store` converts to the old form, and `load` back.
 
 use crate::conformance::{self, Case};
 use crate::hunt;
@@ -73,7 +73,7 @@ impl Entry {
     }
 }
 
-/// A cause of failures.
+/// A group of similar failures, which probably come from one bug.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cause {
     /// The seed that fails after the fewest events. It is the easiest one to understand.
@@ -114,7 +114,7 @@ impl<F: FnMut(u64, &[Broken])> Observer for F {
     }
 }
 
-/// The result of a case.
+/// The result of a case of the conformance suite.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// Every property held, and the run went as the scenario says.
@@ -126,7 +126,7 @@ pub enum Verdict {
 }
 
 impl Case {
-    /// Runs the case with a guest of this hash. Returns `None` if `interrupted` became true.
+    /// Runs the case. `guest` is the hash of the tested node's module. Returns `None` if `interrupted` became true.
     ///
     /// # Errors
     /// If the engine failed.

@@ -13,6 +13,9 @@
 //!
 //! The formats 2 to 6 have one layout. They differ only in the *identity*, the bytes with which a run's digest starts.
 //! `compat/formats.rs` in `raftbox-scenario` has the identity of each format.
+//!
+//! A *walk* is a run of random large steps, such as "S2 wins an election". With the key `faults.core`, only a majority
+//! of the nodes is healed when the faults end.
 
 use raftbox_scenario::compat::kept_releases::{RELEASES, Release};
 
@@ -23,7 +26,7 @@ pub const CLUSTER_MARK: &str = "{\"raftbox_cluster\":";
 pub(crate) struct RunFileQuirks {
     /// The identity has no line of its own. [`identity_in_head`] finds it.
     pub(crate) has_identity_in_head: bool,
-    /// The file ends with its events.
+    /// The file ends with its events. It lacks the *guests*, the WebAssembly modules of its nodes.
     pub(crate) lacks_guests: bool,
 }
 

@@ -3,6 +3,10 @@
 //! A line stores no format number, and one file can have lines of several releases. So the format shows only in the
 //! name of the run, and in the fields that are missing.
 //!
+//! A *plan* is a scenario with a seed. *Guests* are the WebAssembly modules of Raft nodes, and *programs* are ordinary
+//! servers. The *scope* counts what a run has really tested. A *variant* is a hash of the inputs that decide a result
+//! and are not in the name of the run, such as expectations.
+//!
 //! | format | written by | `run` in a line | new content |
 //! |---|---|---|---|
 //! | 1 | 0.1.0 | one hash of plan and guests, 16 digits | |
@@ -19,7 +23,7 @@ use raftbox_scenario::compat::kept_releases::RELEASES;
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use std::collections::BTreeMap;
 
-/// The facts that the description of a search lacks, because an earlier release wrote it.
+/// The information that the description of a search lacks, because an earlier release wrote it.
 pub(crate) struct SearchQuirks {
     /// No line records the end of the budget. So a merge assumes that a search with a budget has used it up.
     pub(crate) lacks_end_of_budget: bool,
@@ -95,7 +99,8 @@ impl RunNames {
                 names.related_prefixes.push(name_in_format_1(&old_header));
             }
 
-            // The guests are in that hash too. So of all other guests, only those of the release can be found.
+            // Format 1 hashes the plan and the guests together. So lines with other guests can be found only if their
+            // hashes are known, which is true of the guests that came with the release.
             if let Some(guests) = released_guests {
                 names.related_prefixes.push(name_in_format_1(&Header { guests, ..old_header }));
             }

@@ -2,6 +2,8 @@
 //!
 //! They take [stored](raftbox_scenario::compat::stored) scenarios and plans, whose types never change. Each one loads
 //! its arguments into the current types, and calls the current function.
+//!
+//! A *plan* is a scenario with a seed. A *header* adds the *guests*, the WebAssembly modules that its nodes run.
 
 use super::failures::Outcome;
 use crate::hunt::ledger::{self, Before};

@@ -2,6 +2,9 @@
 //!
 //! These take and return [stored](raftbox_scenario::compat::stored) plans, whose types never change. Each one loads its
 //! arguments, calls the function of the same name in `open`, the current shrinker, and stores the result.
+//!
+//! A *plan* is a scenario with a seed, and a *header* adds the *guests*, the modules that its nodes run. The optional
+//! `reference` runs a correct guest. If that passes the original plan, it must also pass each smaller one.
 
 use crate::shrink::{self as open, ShrinkError};
 use raftbox_scenario::compat::stored::{Header, Plan};

@@ -38,7 +38,8 @@ pub(super) const STALLED_DISK: &str = "stalled-disk";
 /// A behaviour that Raft allows, although a scenario expects another one.
 struct AllowedBehaviour {
     scenario: &'static str,
-    /// The facts at the end of a correct run with this behaviour.
+    /// The *facts* at the end of a correct run with this behaviour: conditions in the syntax of a scenario's
+    /// expectations. `S1` is a server, and `C1` a client.
     facts: &'static [&'static str],
     description: &'static str,
 }
@@ -224,9 +225,11 @@ impl ObservedFeatures {
         Some(what.into())
     }
 
-    /// Whether a missing feature can explain the first failure of a run.
+    /// Whether a missing feature can explain the first failure of a run. It can explain an unmet expectation, a
+    /// violation after a refused change of members, and a lack of memory without snapshots.
     pub(super) fn may_explain(&self, scenario: &Scenario, first: &Failure) -> bool {
-        // Scenarios wipe the disk of a node that they remove. If it stays a member, Raft promises nothing.
+        // Scenarios wipe the disk of a node that they remove. If the cluster has refused the removal, that wipe breaks
+        // an assumption of Raft.
         let keeps_members =
             self.refused.difference(&self.granted).any(|what| [MEMBERS, SEVERAL_MEMBERS].contains(what));
         first.property == EXPECTATION
@@ -286,13 +289,14 @@ pub(super) fn without_refusals(scenario: &Scenario) -> Option<Scenario> {
         expect.facts.retain(|fact| !counts_refusals(fact));
     }
 
-    // The steps stay with a fact that is always true, so that the others keep their numbers and times.
+    // A step that expects a refusal is not removed, so that the other steps keep their numbers and times. It expects a
+    // fact that is always true instead.
     let always_true = parse_fact("elections >= 0");
     for step in
         relaxed.step.iter_mut().filter(|step| matches!(step.act, Act::Expect(_)) && step.facts().any(counts_refusals))
     {
         step.act = Act::Expect(always_true.clone());
-        // Any fact that is left is the one that the step waits for.
+        // If the step still counts refusals, it does so in the condition that it waits for.
         if step.facts().any(counts_refusals) {
             step.when = When::Once(always_true.clone());
         }

@@ -1,5 +1,5 @@
-//! The prepared experiments of the page. Each compares a few variants of one scenario, and plots one quantity of their
-//! runs.
+//! The prepared experiments of raftbox's web page. Each compares a few variants of one scenario, and plots one quantity
+//! of their runs.
 //!
 //! `host/tools/experiments/catalog.toml` has their texts, and the scenarios lie beside it.
 

@@ -1,4 +1,4 @@
-//! The controls in the form of the page's experiments, such as "Election timeout: 150 to 300 ms".
+//! The controls in the form of an experiment in raftbox's web page, such as "Election timeout: 150 to 300 ms".
 //!
 //! The only state of an experiment is the text of its scenario. [`Control::read`] fills the one or two fields of a
 //! control from that scenario, and [`Control::write`] turns the fields back into its keys:
@@ -14,9 +14,10 @@ use raftbox_scenario::{CLIENTS_MAX, NODES_MAX, Scenario, Setting};
 use serde::{Deserialize, Serialize};
 use toml::Value;
 
+/// A millisecond, in microseconds.
 const MILLISECOND: u64 = 1_000;
 const SECOND: u64 = 1_000_000;
-/// A percentage has at most four decimals, so it is a number of millionths.
+/// One percent, in millionths. So a percentage can have four decimals.
 const PERCENT: u64 = 10_000;
 
 /// A control.
@@ -141,7 +142,8 @@ impl Control {
         }
     }
 
-    /// Returns the keys and values that give its fields this text. `file` is the scenario so far, which may be invalid.
+    /// Returns the keys and values of a scenario for the text that the user has typed into its `fields`. `file` is the
+    /// scenario so far, which may be invalid.
     ///
     /// # Errors
     /// If a field has no number, or one outside its range.

@@ -27,7 +27,7 @@ use raftbox_sim::world::turn::Turn;
 use serde::{Deserialize, Serialize};
 use std::rc::Rc;
 
-/// The most time that any settings add to a run.
+/// The most time by which a run is lengthened: 5 minutes.
 const EXTRA_TIME_MAX: Micros = 300_000_000;
 /// How often a trial checks for a recovery within its extra time.
 const CHECKS: u64 = 200;
@@ -63,7 +63,8 @@ pub fn run<E: Engine<Turn>>(engine: &Rc<E>, header: &Header) -> Result<Run, Abor
 
     let mut duration = scenario.duration.0;
     let mut result = measure(engine, header)?;
-    // A trial cannot know whether a waiting request is in trouble. So in rare cases, it stops too early.
+    // A trial cannot know whether a pending request will succeed. In rare cases it stops too early, and this loop then
+    // lengthens the run again.
     while result.measurement.is_down_at_end() && duration < limit {
         let recovered_at = find_recovery(engine, &with_duration(header, limit), duration, check_interval)?;
         duration = recovered_at.unwrap_or(limit);
@@ -134,7 +135,8 @@ fn measure<E: Engine<Turn>>(engine: &Rc<E>, header: &Header) -> Result<Run, Abor
     })
 }
 
-/// Compiles these loops here, where the optimiser is on. `instances.rs` in `raftbox-sim` explains it.
+/// Instantiates the generic function `run` in this crate, where the optimiser is on. `instances.rs` in `raftbox-sim`
+/// explains it.
 #[cfg(feature = "wasmtime")]
 mod instances {
     use super::{Abort, Header, Rc, Run, Turn, run};

@@ -1,6 +1,6 @@
 //! The recipes of `--harm`: series of faults that turn a broken rule of Raft into a wrong answer to a client.
 //!
-//! Each one makes a server lead that may lack a committed write. It ends when that server has answered a client. A
+//! Each recipe elects a server that may lack a committed write. It ends when that server has answered a client. A
 //! recipe is a list of instructions, which `Do` a fault or `Await` a state. They name the servers by their parts:
 //!
 //! | part | server |
@@ -20,12 +20,12 @@ use raftbox_scenario::step::Survive;
 
 #[derive(Clone, Copy)]
 pub(super) enum Recipe {
-    /// The leader commits with only `partners` followers, from index `first` on. Then they, or else the leader, lose
-    /// unsynced data.
+    /// The leader commits with the help of only `partners` followers. They are taken from the list of followers, from
+    /// position `first` on. Then the leader loses its unsynced data if `leader_forgets`, and otherwise they do.
     LostCommit { partners: usize, first: usize, leader_forgets: bool },
     /// A leader commits entries of an earlier term, and another one overwrites them.
     Figure8,
-    /// The voters of a new leader forget it, and follow the old one.
+    /// The voters of a new leader lose their votes, and follow the old leader again.
     LostVotes,
 }
 
@@ -65,7 +65,7 @@ impl Recipe {
         recipes
     }
 
-    /// Returns the followers that it chooses among these.
+    /// Returns the `Chosen` followers at the start of the recipe. Only `LostCommit` has any.
     pub(super) fn partners(self, followers: NodeSet) -> NodeSet {
         let Self::LostCommit { partners, first, .. } = self else { return NodeSet::EMPTY };
         followers.iter().cycle().skip(first).take(partners).collect()

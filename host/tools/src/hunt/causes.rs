@@ -1,7 +1,8 @@
 //! Groups the failures of a hunt by their cause, because one bug fails many seeds in nearly the same way.
 //!
-//! Two failures have the same cause if they have the same [`CauseKey`]. Among *guests*, the Rafts that are written for
-//! raftbox, only the first failure of a run counts, because later ones may follow from it:
+//! A *hunt* runs many seeds of a scenario. Two failures have the same cause if they have the same [`CauseKey`]. Among
+//! *guests*, the Rafts that are written for raftbox, only the first failure of a run counts, because later ones may
+//! follow from it:
 //!
 //! ```text
 //! seed 1   liveness at event 900, then log-matching
@@ -13,8 +14,8 @@
 //! liveness       2       seed 2         log-matching in 1 seed
 //! ```
 //!
-//! Tests and servers also fail by themselves, so their later failures can count too. A known bug of a Raft library
-//! must not hide the user's own, so the failure after it counts as the first one.
+//! In unit tests and ordinary servers (*programs*), a later failure can be independent of the first, so it can count
+//! too. A known bug of a Raft library must not hide the user's own, so the failure after it counts as the first one.
 
 use crate::compat::failures as released;
 use raftbox_check::programs::{ELECTION_SAFETY, PROGRAMS};
@@ -62,7 +63,8 @@ impl Tested {
         if self == Self::Test { format!("{}: {}", failure.property, failure.what) } else { failure.to_string() }
     }
 
-    /// Returns the first failure with each cause, among those of one run. A library's bugs come last.
+    /// Returns the failures of one run that count as causes, each cause once. It omits those that may follow from the
+    /// first failure. Known bugs of a library come last.
     pub(crate) fn with_own_causes(self, failures: &[Failure]) -> impl Iterator<Item = &Failure> {
         let (library_bugs, rest) = split_off_library_bugs(failures);
         let others = rest.iter().enumerate().filter(move |(index, one)| *index == 0 || !self.may_follow(&rest[0], one));
@@ -71,7 +73,7 @@ impl Tested {
         others.map(|(_, one)| one).chain(library_bugs).filter(move |one| seen.insert(&one.cause))
     }
 
-    /// Returns the failures of a run that are listed under one with its own cause.
+    /// Returns those `failures` of a run that are listed as later failures under `failure`.
     fn consequences<'a>(self, failure: &Failure, failures: &'a [Failure]) -> Vec<&'a Failure> {
         let (library_bugs, rest) = split_off_library_bugs(failures);
         match rest.split_first() {
@@ -110,7 +112,7 @@ fn split_off_library_bugs(failures: &[Failure]) -> (&[Failure], &[Failure]) {
 pub struct Causes {
     by_key: BTreeMap<CauseKey, Cause>,
     tested: Tested,
-    /// The causes in their released form, cached for `sorted` until the next failure.
+    /// The causes in the type that earlier releases exported, cached for `sorted` until the next failure.
     pub(crate) released: OnceLock<Vec<released::Cause>>,
 }
 
@@ -184,6 +186,8 @@ mod tests {
     fn failures_of_programs_are_grouped_by_what_went_wrong() {
         let ends =
             |machine: &str, event, why: &str| broken(PROGRAMS, event, &format!("{machine} ends with exit code {why}"));
+        // `S1` to `S3` are servers, and `C1` is a client. The two panics differ in their source line, so they are two
+        // causes. So are the exit codes 3 and 4, and the two tests of seed 6.
         let (one, other) = ("2: panic: index 3; at a.go:5", "2: panic: index 4; at a.go:9");
         let mut causes = Causes::of(Tested::Programs);
         assert!(causes.add(1, &[ends("S1", 1, one), ends("S2", 2, one), ends("C1", 3, "1")]));

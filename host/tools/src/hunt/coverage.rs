@@ -1,4 +1,4 @@
-//! Sums up what the seeds of a test have covered, to tell the user whether more seeds are likely to find more.
+//! Sums up what the seeds of a test have covered, to tell the user whether further seeds are likely to find anything.
 //!
 //! Each seed of a Go test interrupts its goroutines at other calls. It reports the items that it has [`Covered`]: the
 //! call sites that it has reached or interrupted, and the orders in which two goroutines have used one object. The
@@ -24,9 +24,13 @@ pub struct Coverage {
 /// The numbers of a coverage.
 #[derive(Debug, Serialize)]
 pub struct Summary {
+    /// The number of call sites that were reached.
     sites: usize,
+    /// The number of call sites at which a goroutine was interrupted.
     interrupted: usize,
+    /// The number of different orders in which two goroutines used one object.
     orders: usize,
+    /// The highest seed that covered something new.
     last_new_seed: u64,
     /// Whether the later half of the seeds has covered nothing new.
     saturated: bool,
@@ -46,7 +50,7 @@ impl Coverage {
         }
     }
 
-    /// Returns the items that would change another coverage, or `None` if this one has no seed.
+    /// Returns the items that `known` lacks, or has only from a higher seed. Returns `None` if `self` has no seed.
     pub(crate) fn beyond(&self, known: &Self) -> Option<Vec<Covered>> {
         if self.seeds.is_empty() {
             return None;

@@ -3,9 +3,10 @@
 //! This module names runs, and reads their earlier results. `search/ledger_writer.rs` writes the lines, and
 //! `compat/ledgers.rs` describes those of earlier releases.
 //!
-//! The *name of a run* identifies its plan without the seed, and its guests, the modules that the nodes run. Each line
-//! has that name, so one file can contain results of several scenarios and guests. To merge two files, append one to
-//! the other. An incomplete last line is ignored. If two lines have the same seed, the later one counts.
+//! The *name of a run* identifies its *plan* (its scenario and other inputs) without the seed, and its *guests*, the
+//! modules that the nodes run. Each line has that name, so one file can contain results of several scenarios and
+//! guests. To merge two files, append one to the other. An incomplete last line is ignored. If two lines have the same
+//! seed, the later one counts.
 //!
 //! A search skips seeds that passed with the same plan and the same guests. It runs failed seeds first, even if they
 //! failed with another guest: the new guest may have fixed the bug, or may have the same bug.
@@ -13,7 +14,7 @@
 //! ```text
 //! run        seed  result   the next search of plan-new
 //! plan-old   1     failed   runs it first
-//! plan-old   2     passed   runs it, because another guest has passed
+//! plan-old   2     passed   runs it, because it passed only with another guest
 //! plan-old   3     failed
 //! plan-new   3     passed   skips it
 //! ```

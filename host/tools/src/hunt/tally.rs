@@ -3,14 +3,16 @@
 //! A run creates its [`Tally`] from its plan, passes each event to it, and concludes it at the end. A search then
 //! merges the tallies of its seeds. A ledger, the file with the result of each seed, stores them in a short form.
 //!
-//! A tally has two views of the same runs. The public maps have the counts under their released names. The *scope*
-//! also knows which faults and checks the user has asked for, and so decides whether runs without a failure pass.
+//! A tally has two views of the same runs. The public maps have the counts under the names that earlier releases used.
+//! The *scope* also knows which faults and checks the user has asked for, and so decides whether runs without a failure
+//! pass.
 //!
 //! A map of names is too slow to update for each event. So events go to a `Counter` with plain numbers, and a *flush*
 //! moves those into the maps.
 //!
-//! A *note* is a guest's report of its state. A *property* here is an assertion in the user's own code, of a kind such
-//! as `always` or `sometimes`. A *walk* is a run of random large steps, such as "S2 wins an election".
+//! A *guest* is a Raft node that is written for raftbox, and a *program* is an ordinary server. A *note* is a guest's
+//! report of its state. A *property* here is an assertion in the user's own code, of a kind such as `always` or
+//! `sometimes`. A *walk* is a run of random large steps, such as "S2 wins an election".
 
 use super::coverage::Coverage;
 use crate::compat;
@@ -45,9 +47,9 @@ pub struct Tally {
     pub befell: Counts,
     /// The actions of the cluster.
     pub reached: Counts,
-    /// Counts the events during a run. `flushed` has the part of its counts that is already added to `befell` and
-    /// `reached`.
+    /// Counts the events during a run.
     counter: Counter,
+    /// The part of `counter` that is already added to `befell` and `reached`.
     flushed: Numbers,
     /// The number of notes. A guest need not write any, but then most properties cannot be judged.
     pub notes: u64,
@@ -59,7 +61,7 @@ pub struct Tally {
     /// The steps of the scenario that did nothing, by number, from 1: the number of such runs, and the remark of one of
     /// them.
     pub ignored: BTreeMap<u32, (u64, String)>,
-    /// For a test: the interruptions.
+    /// For a test: the call sites that its seeds have reached and interrupted.
     #[doc(hidden)]
     pub coverage: Coverage,
     /// The [scope](Self::scope) without the assertions.
@@ -80,7 +82,8 @@ pub struct ScriptResults {
     pub met: FaultHits,
     /// The steps of a walk that had an effect, by kind.
     pub walked: Vec<(&'static str, u64)>,
-    /// Whether an earlier release made this run, with a fault that is switched off.
+    /// Whether the run follows the rules of an earlier release, in which a fault could happen although it was switched
+    /// off.
     pub ignores_switches: bool,
 }
 
@@ -179,7 +182,8 @@ fn ignored_step_remarks(scenario: &Scenario, misses: &[Miss]) -> Vec<Remark> {
     remarks
 }
 
-/// The start of the name under which a tally counts a rule for logs. Released JSON has that name.
+/// The start of the name under which a tally counts a rule for logs. The JSON of earlier releases has that name, so it
+/// must stay.
 const LOG_RULE_PREFIX: &str = "`log.";
 
 impl Tally {
@@ -266,7 +270,8 @@ impl Tally {
     #[doc(hidden)]
     pub fn conclude(&mut self, plan: &Plan, checkers: &Checkers, rulings: &[Ruling], script: Option<&ScriptResults>) {
         self.recorded = Scope::from_rulings(plan, rulings, &checkers.excuses());
-        // The properties that were off qualify a pass, so a run with a real violation does not list them.
+        // The disabled properties only limit what a pass means. So they are not listed if the run has a violation that
+        // the scenario does not accept as known.
         let is_acceptable = |ruling: &Ruling| !ruling.is_violated() || Known::accept(&plan.scenario.known, ruling);
         if rulings.iter().all(is_acceptable) {
             self.recorded.add_disabled_properties(checkers.disabled_rules(rulings));
@@ -301,7 +306,8 @@ impl Tally {
     pub fn scope(&self) -> Scope {
         let mut scope = self.recorded.clone();
         for ((kind, name), [reports, times_true]) in &self.properties {
-            // The scope has its own items for log rules. An `unreachable` assertion should never run, so it is no gap.
+            // The scope has its own items for log rules. An `unreachable` assertion should never run, so it is not
+            // reported as untested.
             let is_log_rule = name.starts_with(LOG_RULE_PREFIX) && self.recorded.total(Topic::LogRule).is_some();
             if is_log_rule || kind == PropertyKind::Unreachable.word() {
                 continue;
@@ -329,7 +335,7 @@ impl Tally {
         self.properties.extend(programs.assertions().clone());
         self.reached.extend(programs.reached());
 
-        // A flush leaves out this list, so all of its counts are new.
+        // `flush` skips `List::OfPrograms`, so its counts are added here, from zero.
         self.counter.report_increases(&mut Numbers::default(), |list, name, count| {
             if list == List::OfPrograms {
                 add_count(&mut self.reached, name, count);

@@ -1,4 +1,5 @@
-//! Finds the conditions under which a cluster fails most often like one of its runs, for `raftbox keep`.
+//! `raftbox keep` turns a failing run of a cluster into a regression test. This file finds the conditions under which
+//! the most seeds fail in the same way.
 //!
 //! Such conditions are a [`Situation`]: kinds of random faults, and *moves*, which are series of faults that wait for
 //! states, such as "cut off the leader once it has committed". A *candidate* is the user's scenario with one situation.
@@ -37,17 +38,19 @@ use std::sync::atomic::AtomicBool;
 
 /// The most moves of a run that are tried alone. The latest ones are the likeliest.
 const MOVES_MAX: usize = 4;
-/// The seeds that look for a failing move, if the original run had none.
+/// The number of seeds that look for a failing move, if the original run had no move.
 const SEEDS_WITH_ALL_MOVES: u64 = 3;
-/// The rounds in which a move can win at once. Otherwise it races against the kinds of faults.
+/// The number of rounds in which single moves race only against each other. If none has won by then, the best one races
+/// against the kinds of faults.
 const ROUNDS_OF_MOVES: u64 = 5;
-/// The factors by which the remaining kinds come more often. Beyond some factor, a cluster does no work any more.
+/// The factors by which the remaining kinds of faults come more often. Each is tried, because a cluster with too many
+/// faults does no work.
 const DENSITIES: [u32; 3] = [2, 4, 10];
 /// A winner is refined only if this many quarters of the allowed runs are left.
 const QUARTERS_TO_REFINE: u64 = 2;
-/// A reduction leaves this many quarters of those runs for the race after it.
+/// `reduce` leaves this many quarters of the allowed runs for the race after it.
 const QUARTERS_FOR_RACE: u64 = 1;
-/// A shortened fault window is a multiple of this.
+/// A shortened *fault window*, the time in which faults happen, ends at a multiple of this.
 const WINDOW_UNIT: Micros = 100_000;
 
 /// A scenario that `keep` tries.
@@ -126,9 +129,10 @@ pub fn find_situation<E: Engine<Turn> + 'static>(
     })
 }
 
-/// Makes the kinds optional that a failing seed has lacked. That changes no run.
+/// Makes a kind of fault optional if some seed has failed without it. That changes no run.
 ///
-/// With many kinds, hardly any seed has them all. The file would then have no result after the fix.
+/// The regression test passes only if some seed has all required kinds. With many kinds, hardly any seed would, so the
+/// test could not pass after the bug is fixed.
 fn demand_only_needed_kinds(measured: &mut Measured<Candidate>) {
     let Measured { candidate: Candidate { situation, .. }, witnesses, .. } = measured;
     let is_needed = |kind: &String| witnesses.iter().all(|witness| witness.faults.contains(kind));
@@ -137,7 +141,7 @@ fn demand_only_needed_kinds(measured: &mut Measured<Candidate>) {
     situation.optional_faults = optional;
 }
 
-/// Measures a list of large steps. Its situation has the steps that the `reference`, a correct node, performs.
+/// Measures how often a shrunk walk fails. Its situation has the steps that the `reference`, a correct node, performs.
 ///
 /// # Errors
 /// After an interrupt, or if an engine failed.
@@ -251,7 +255,8 @@ impl Keeper<'_, '_, '_, '_> {
             return self.sampler.race(candidates, u64::MAX);
         }
 
-        // The original seed has needed some kinds only for its timing. Another seed shows which.
+        // The original seed may have needed some kinds only because they shifted its timing. Reducing another failing
+        // seed can remove those.
         let (seed, witness) = failures[0].clone();
         let reduced = self.reduce(candidate, seed, witness)?;
         if reduced == candidate.situation {
@@ -262,7 +267,7 @@ impl Keeper<'_, '_, '_, '_> {
 
     /// Returns the candidate with all moves that the cluster allows, and no other fault.
     fn all_moves(&self, original: &Situation) -> Option<Candidate> {
-        // Without `swarm`, each seed has them all.
+        // `swarm` gives each seed a random subset. Without it, any seed, such as 0, has all moves.
         let mut unmixed = self.scenario.clone();
         unmixed.faults.swarm = false;
         let allowed = mix(&unmixed, 0).faults.moves?;
@@ -291,7 +296,8 @@ impl Keeper<'_, '_, '_, '_> {
 
     /// Returns a candidate for each of the first few moves of a list.
     fn single_moves(&self, all_moves: &Candidate, moves: Vec<String>) -> Vec<Candidate> {
-        // If the last move has shown the damage, each candidate needs it too.
+        // `EACH_LEADS` runs after the faults, and only reveals their damage. If the list has it, each candidate needs
+        // it too.
         let (last_move, others): (Vec<_>, Vec<_>) = moves.into_iter().partition(|name| name == EACH_LEADS.name);
 
         let mut candidates: Vec<Candidate> = Vec::new();
@@ -322,7 +328,7 @@ impl Keeper<'_, '_, '_, '_> {
         Ok(limit_to_witness(&witness, start.with_only(&remaining, &all).situation))
     }
 
-    /// Returns a situation in several densities.
+    /// Returns a candidate for each of the `DENSITIES`, or only one if the situation has no random faults.
     fn densities(&self, situation: &Situation) -> Vec<Candidate> {
         let densities = if situation.faults.is_empty() { vec![None] } else { DENSITIES.map(Some).into() };
         densities.into_iter().map(|density| self.candidate(Situation { density, ..situation.clone() })).collect()

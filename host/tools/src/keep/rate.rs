@@ -39,7 +39,7 @@ impl Rate {
             seeds += 1;
         }
 
-        // With today's code, the file must certainly fail.
+        // The file must include a seed that is known to fail, so that it certainly fails until the bug is fixed.
         Some(seeds.max(first_failing_seed + 1))
     }
 }
@@ -61,6 +61,8 @@ mod tests {
 
     #[test]
     fn files_miss_bugs_of_all_rates_less_than_once_in_100_runs() {
+        // Each attempt measures a bug that fails 1% to 100% of the seeds, up to its 6th failure. It then runs as many
+        // seeds as that rate asks for. Fewer than 200 of the 20,000 attempts may miss the bug.
         let mut draw = Draw::new(1, Concern::Swarm, [0; 3]);
         let mut misses = 0;
         for attempt in 0..20_000 {

@@ -1,7 +1,8 @@
 //! Runs the candidates of `raftbox keep` on several threads, to find the one that shows a bug most often.
 //!
-//! A *candidate* is anything that gives a run for each seed, such as a scenario with certain faults. Its *situation* is
-//! the set of conditions that it should bring about. In a *race*, all candidates run the same seed in each round:
+//! `keep` turns a failure into a regression test, a *file* that must fail now and pass after the fix. A *candidate* is
+//! anything that gives a run for each seed, such as a scenario with certain faults. Its *situation* is the set of
+//! conditions that it should bring about. In a *race*, all candidates run the same seed in each round:
 //!
 //! ```text
 //! round   A       B       C
@@ -47,7 +48,7 @@ pub struct Limits<'a> {
 /// The end of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SampleResult {
-    /// It has failed like the original run. A test has an empty witness.
+    /// It has failed like the original run. The witness lists the faults that led there. It is empty for a unit test.
     Fails(Witness),
     /// It has passed.
     Passes {
@@ -102,7 +103,7 @@ pub struct Measured<C> {
 /// A candidate with its results in a race.
 pub(super) struct Entry<C> {
     pub(super) candidate: C,
-    /// The seeds that have failed.
+    /// The seeds that have failed, each with its witness.
     pub(super) failures: Vec<(u64, Witness)>,
     pub(super) runs: u64,
     passes_without_situation: u64,
@@ -174,7 +175,7 @@ impl<'b, 'c, C: Clone + Send + 'b> Sampler<'_, 'b, 'c, C> {
         on_threads(limits.threads, &start_thread, |trials| work(&mut Sampler { trials, limits, total_runs: 0 }))
     }
 
-    /// Whether the choice of a candidate may take more runs, if it is to leave some quarters of its runs for later.
+    /// Whether more runs are allowed, if `reserved_quarters` quarters of `limits.runs` must remain for later.
     pub(super) fn has_runs_left(&self, reserved_quarters: u64) -> bool {
         self.total_runs * 4 < self.limits.runs.saturating_mul(4 - reserved_quarters)
     }
@@ -216,8 +217,8 @@ impl<'b, 'c, C: Clone + Send + 'b> Sampler<'_, 'b, 'c, C> {
         })
     }
 
-    /// Runs all candidates on the same seeds, for at most some rounds. Returns the one with the most failures, and of
-    /// several the first, so list the simplest ones first. Returns `None` if none has failed.
+    /// Runs all candidates on the same seeds, for at most `rounds_max` rounds. Returns the one with the most failures.
+    /// In a tie the first one wins, so list the simplest ones first. Returns `None` if none has failed.
     pub(super) fn race(&mut self, candidates: Vec<C>, rounds_max: u64) -> Result<Option<Entry<C>>, Stop> {
         let mut entries = Vec::from_iter(candidates.into_iter().map(Entry::new));
         for round in 0..rounds_max {
@@ -281,7 +282,8 @@ impl<'b, 'c, C: Clone + Send + 'b> Sampler<'_, 'b, 'c, C> {
 mod tests {
     use super::*;
 
-    /// Races candidates, each of which fails in every `n`-th seed. Candidate 1 is sometimes undecided.
+    /// Races candidates. Each is a number `n`, and fails in every `n`-th seed. Two of them cannot win: 1 is undecided
+    /// in odd seeds, and 5 never reaches its situation.
     fn winner(threads: usize, candidates: &[u64]) -> Option<(u64, Rate)> {
         let start = || -> RunSeed<'_, u64> {
             Box::new(|period, seed| {

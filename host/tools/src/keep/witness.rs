@@ -23,18 +23,19 @@ use std::sync::atomic::AtomicBool;
 pub struct Witness {
     /// The time of the violation.
     pub(super) at: Micros,
-    /// The moves that began before it, the latest first. Each stands once.
+    /// The moves that began before it, the latest first. Each is listed once.
     pub(super) moves: Vec<String>,
     /// The kinds of random faults that had an effect.
     pub(super) faults: Vec<String>,
 }
 
-/// Whether two violations can have the same cause. The message of a rule has details of its run, so it does not count.
+/// Whether two violations can have the same cause. Their messages are not compared, because those have details of their
+/// runs.
 #[must_use]
 pub fn is_alike(original: &Breach, other: &Breach) -> bool {
     let is_excusable = |breach: &Breach| breach.caveats.iter().any(|caveat| matches!(caveat, Caveat::Assumption(_)));
 
-    // Programs end for many reasons, which all violate one property.
+    // Servers exit for many reasons, which all violate the same property. So two exits must also have the same reason.
     let is_exit = matches!(original.kind, BreachKind::Exit { .. });
     original.property == other.property
         && original.library_bug() == other.library_bug()

@@ -1,7 +1,7 @@
 //! Says in one sentence what a plot shows.
 //!
-//! The sentence compares medians. Of more than three series, it names the best, the worst, and the last one, which the
-//! user has just added.
+//! A *series* has the runs of one scenario, and is one curve of the plot. The sentence compares their medians. Of more
+//! than three series, it names the best, the worst, and the last one, which the user has just added.
 //!
 //! ```text
 //! In the median run, the cluster lacks a leader for 380 ms with 5 servers, but over 9.6 s with 3 servers.
@@ -112,7 +112,8 @@ mod tests {
     use super::*;
     use crate::measure::Measurement;
 
-    /// Each series has its outages in ms. One of 9 s has not ended.
+    /// Returns the sentence without its start. `outages` has a list for each series, named A, B and so on, with the
+    /// outage of each run in ms. The value 9,000 stands for an outage that has not ended.
     fn text(outages: &[&[u64]], quantity: Quantity) -> String {
         let run = |millis: &u64| Measurement {
             leaderless: Some(millis * 1_000),

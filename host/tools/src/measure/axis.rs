@@ -1,6 +1,6 @@
 //! The horizontal axis of a plot: its range, its labelled marks, and the position of a value.
 //!
-//! It uses only integers, so that the command and the page draw the same picture. With about 5 marks:
+//! It uses only integers, so that the command line and raftbox's web page draw the same picture. With about 5 marks:
 //!
 //! ```text
 //! values       scale         marks
@@ -69,6 +69,7 @@ fn round_numbers() -> impl Iterator<Item = u64> {
 /// Returns the binary logarithm, with [`FRACTION_BITS`]. Squaring a number doubles its logarithm, which reveals the
 /// next bit.
 fn logarithm(value: u64) -> u64 {
+    // The mantissa is a fixed-point number from 1 up to 2, with this many bits after the point.
     const POINT: u32 = 32;
 
     let whole = value.max(1).ilog2();

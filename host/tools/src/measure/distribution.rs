@@ -74,7 +74,7 @@ impl Distribution {
         self.percentile(100)
     }
 
-    /// Returns a run as a statistic of all runs, such as their median.
+    /// Returns `run` for use as a statistic, such as the median. Only `is_open` can change.
     ///
     /// A better run with an open value could still overtake it. The statistic is then only a lower limit, and so open
     /// too.
@@ -94,6 +94,7 @@ impl Distribution {
     #[must_use]
     pub fn format_row(&self) -> [String; 4] {
         let [median, p99, worst] = [50, 99, 100].map(|percent| self.statistic_at(self.percentile(percent)));
+        // Like the worst value, the mean is open if any run is.
         let mean = Point { value: self.mean(), ..worst };
         [median, mean, p99, worst].map(|point| point.format(self.quantity))
     }

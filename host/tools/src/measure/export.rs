@@ -1,6 +1,6 @@
 //! Writes the runs of some series as CSV or JSON. A series has the measurements of one scenario, by seed.
 //!
-//! Times are simulated microseconds, and their names end with `_us`. The command overwrites an existing file only if
+//! Times are simulated microseconds, and their names end with `_us`. raftbox overwrites an existing file only if
 //! [`is_own_csv`] or [`is_own_json`] shows that the user has added nothing to it.
 
 use super::{Distribution, Measurement, Point, Quantity, Series};
@@ -30,7 +30,7 @@ pub fn csv(all_series: &[Series]) -> String {
     text
 }
 
-/// Whether a text has nothing but the rows that [`csv`] writes, in this release or the last one.
+/// Whether a text has nothing but the rows that [`csv`] writes, in this release or in 0.1.6.
 #[must_use]
 pub fn is_own_csv(text: &str) -> bool {
     let mut lines = text.lines();

@@ -26,6 +26,7 @@ const COST_OF_COVERING_A_CURVE: u64 = 1_000;
 const COST_OF_CROSSING_A_CURVE: u64 = 25;
 /// The cost for each curve that passes the start of the tie, because the label could mean that curve too.
 const COST_OF_AMBIGUITY: u64 = 150;
+/// Another curve causes that cost if it is closer than this to the start of the tie.
 const AMBIGUOUS_DISTANCE: u64 = 5;
 
 /// The area between the axes.
@@ -62,7 +63,7 @@ impl Label {
 
 /// Places a label for each curve that has points. A curve has its points as `[x, y]`, and rises from left to right.
 pub(super) fn place(names: &[&str], curves: &[Vec<[u64; 2]>], area: &Area) -> Vec<Label> {
-    // With this length, a label fits on one side of any curve.
+    // With at most this many letters, a label fits on one side of any curve.
     let letters_max = ((area.xs.end - area.xs.start) / 2).saturating_sub(TIE_LENGTHS[0] + 2 * PADDING) / LETTER_WIDTH;
 
     let mut labels: Vec<Label> = Vec::new();
@@ -150,7 +151,8 @@ fn cost_of(label: &Label, placed: &[Label], curves: &[Vec<[u64; 2]>]) -> u64 {
     cost
 }
 
-/// Returns the place at which the line through these points has a height, or `None` if it never has that height.
+/// Returns the `x` at which the line through these points reaches `y`, or `None` if it never does. As in SVG, `y` grows
+/// downwards.
 fn x_at(points: &[[u64; 2]], y: u64) -> Option<u64> {
     let above = points.partition_point(|[_, point_y]| *point_y > y);
     let [upper_x, upper_y] = *points.get(above)?;

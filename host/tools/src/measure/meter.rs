@@ -4,9 +4,10 @@
 //! faults. The *aftermath* then shows whether the cluster recovers.
 //!
 //! Leaders and terms come from [`Facts`], which also answers a scenario's expectations, such as `elections = 2`. So
-//! "time without a leader" means the same in both. Every seed of a search has a meter, so it must be cheap. Most events
-//! of *guests*, the Rafts that are written for raftbox, change none of these facts, and so never reach them. Ordinary
-//! servers (*programs*) show their roles in their output, so the facts get all of their events.
+//! "time without a leader" means the same in both. Every seed of a search has a meter, so it must be cheap. *Guests*,
+//! the Rafts that are written for raftbox, report their state in *notes*. Most of their events change no fact, so the
+//! meter does not pass those on. Ordinary servers (*programs*) show their roles in their output, so the facts get all
+//! of their events.
 
 use super::Measurement;
 use super::repairs::{Recovery, Repairs};
@@ -47,7 +48,7 @@ pub struct Meter {
 /// The state of a run after its fault window.
 #[derive(Clone)]
 struct Aftermath {
-    /// The facts, until they have a leader.
+    /// A copy of the facts that follows the events while the cluster has no leader. `None` once it has one.
     facts_without_leader: Option<Facts>,
     last_retry_at: Option<Micros>,
 }
@@ -86,7 +87,7 @@ impl Meter {
     /// Processes the next event.
     #[inline]
     pub fn observe(&mut self, observed: &Observed<'_>) {
-        // The repair begins at the very end of the window.
+        // raftbox begins its repair exactly at `window_end`, so an event at that time belongs to the aftermath.
         self.now = observed.at;
         self.repairs.observe(observed);
         if observed.at >= self.window_end {
@@ -105,7 +106,7 @@ impl Meter {
                     self.has_role_notes = true;
                     true
                 }
-                // Commits are frequent, and the facts would do much more work for each.
+                // Commits are frequent, so the meter tracks them itself, which is much cheaper than updating the facts.
                 Some(Note { group: 0, body: Body::Commit { index } }) => {
                     self.highest_commit = self.highest_commit.max(*index);
                     false

@@ -13,7 +13,8 @@
 //!           ── name of a series        the legend, and the key for the arrows
 //! ```
 //!
-//! The picture has no style sheet, which the page would refuse. It has classes, so a page can recolour it.
+//! The picture has no style sheet, because raftbox's web page would refuse one. It has classes, so a page can recolour
+//! it.
 
 use super::axis::Axis;
 use super::labels::{self, Area, LETTER_WIDTH, Label, PADDING};
@@ -26,7 +27,7 @@ use std::fmt::Write as _;
 /// The start of every plot.
 pub const MARK: &str = "<svg class=\"raftbox-plot\" ";
 
-/// The colours of the series, which are those of the terms in the page. Further series repeat them with dashes.
+/// The colours of the series, which the web page also uses for Raft's terms. Further series repeat them with dashes.
 const COLOURS: [&str; 6] = ["#2a63d4", "#a85c07", "#0e7a60", "#b0308a", "#6a48c9", "#4f6f12"];
 /// The most runs that a series shows. A longer one shows runs at even distances in its order.
 const DOTS_MAX: usize = 1_000;
@@ -126,7 +127,8 @@ pub fn draw(all_series: &[Series], quantity: Quantity, layout: Layout) -> Plot {
 
     let width = layout.width.clamp(240, 4_000);
     let inner_width = width - LEFT - RIGHT;
-    // An empty plot, or one with only zeros, still needs an axis.
+    // An empty plot, or one with only zeros, still needs an axis: up to 500 ms, or up to a count of 5, which is stored
+    // in thousandths.
     let high = high.filter(|high| *high > 0).unwrap_or(if quantity.is_time() { 500_000 } else { 5_000 });
     let axis = Axis::new(low.unwrap_or(0), high, quantity.step_min(), inner_width / MARK_DISTANCE_MIN);
 
@@ -389,7 +391,7 @@ mod tests {
         Series { label: label.into(), runs: (0..count).map(run).collect(), command: None }
     }
 
-    /// Returns 10 runs. Those that do not recover are stopped after 9 s.
+    /// Returns 10 runs, of which the first `recoveries` recover. The others are still down after 9 s.
     fn series_with_recoveries(label: &str, recoveries: u64) -> Series {
         let mut series = series(label, 10);
         for run in series.runs.values_mut().skip(usize::try_from(recoveries).unwrap()) {

@@ -6,7 +6,7 @@
 use super::Measurement;
 use std::str::FromStr;
 
-/// The value of one whole thing that is counted.
+/// The value that stands for a count of 1.
 const ONE: u64 = 1_000;
 
 /// A number that describes a run. The comments become the table in the manual.
@@ -44,7 +44,7 @@ impl Quantity {
         Self::Recovery,
     ];
 
-    /// Returns its name in flags and addresses.
+    /// Returns its name in flags and URLs.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -122,7 +122,7 @@ impl Quantity {
         }
     }
 
-    /// Returns its value in a run for a change, if that value is open.
+    /// Returns a mutable reference to its value in a run, if that value is open.
     pub(super) fn open_value_mut(self, run: &mut Measurement) -> Option<&mut u64> {
         if !self.is_open_in(run) {
             return None;

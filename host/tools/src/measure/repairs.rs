@@ -1,7 +1,8 @@
 //! Measures the time from a repair to the next operation of a client that succeeds. The meter of each run calls it.
 //!
-//! A *repair* is a healed link, a restart, the end of a pause, or the end of the fault window. Of several before one
-//! success, the last one counts. A repair does not count if a further fault comes before the success.
+//! A *repair* is a healed link, a restart, the end of a pause, or the end of the *fault window*, when raftbox ends all
+//! faults. If several repairs precede one success, the last one counts. A repair does not count if a further fault
+//! comes before the success. Each row is one run, with its result on the right:
 //!
 //! ```text
 //! 1 s crash    2 s restart    2.3 s success                              0.3 s
@@ -30,7 +31,7 @@ pub(super) struct Recovery {
 /// The faults and repairs of a run that its events show.
 #[derive(Clone, Default)]
 pub(super) struct Repairs {
-    /// In the order of their times.
+    /// The faults and repairs, each with its time, in order.
     changes: Vec<(Micros, Change)>,
     /// The servers that have booted. Any further boot is a restart.
     started: BTreeSet<NodeId>,

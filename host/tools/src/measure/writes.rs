@@ -43,7 +43,8 @@ pub(super) struct Answers {
 }
 
 impl Answers {
-    /// Returns the times of the successes, in order. A stale read needs no working cluster, so it is none.
+    /// Returns the times of the successes, in order. If the servers allow stale reads, a read needs no working cluster,
+    /// so it does not count.
     pub(super) fn successes(&self, are_reads_stale: bool) -> Vec<Micros> {
         let mut successes = self.others.clone();
         if !are_reads_stale {
@@ -63,7 +64,8 @@ impl Answers {
 }
 
 impl Writes {
-    /// `retries` has the last time at which a client had to try again: within the fault window, and after it.
+    /// Reads the history of a run of *guests*, the Rafts that are written for raftbox. `retries` has the last time at
+    /// which a client had to try again: within the fault window, and after it.
     pub(super) fn of_guests(recorder: &Recorder, retries: [Option<Micros>; 2], end: Micros) -> (Self, Answers) {
         let [last_retry_at, last_vain_attempt] = retries;
         let mut writes = Self { last_trouble_at: last_retry_at, end, ..Self::default() };
@@ -74,14 +76,15 @@ impl Writes {
             all_answers.add(operation, &|position| recorder.time(position));
         }
 
-        // The history lacks the writes that all nodes have refused. Without a leader, a client cannot even open a
-        // session.
+        // The history lacks the writes that all nodes have refused, and without a leader, a client cannot even open a
+        // session. So retries without any answer also count as an attempt to write.
         let mut answers = operations.iter().filter_map(|operation| operation.answered.as_ref());
         let has_answer = answers.any(|(position, _)| recorder.time(*position) < end);
         writes.has_attempt |= last_retry_at.is_some() && !has_answer;
         (writes, all_answers)
     }
 
+    /// Reads the history that the clients of *programs*, ordinary servers, have printed.
     pub(super) fn of_programs(programs: &Programs, end: Micros) -> (Self, Answers) {
         let mut writes = Self { end, ..Self::default() };
         let mut answers = Answers::default();
@@ -98,7 +101,7 @@ impl Writes {
             answers.add(operation, &time_of_line);
         }
 
-        // A compare-and-set also fails in a healthy cluster.
+        // A compare-and-set also fails in a healthy cluster, so its failure is no sign of trouble.
         let failed = recorded.failed().iter().filter(|operation| !matches!(operation.call, Call::CompareAndSet(..)));
         for operation in failed {
             answers.add(operation, &time_of_line);

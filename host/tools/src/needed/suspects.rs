@@ -1,11 +1,11 @@
-//! Chooses the *suspects* of a failure, the last faults of the server that it points to, and tries them.
+//! Chooses the *suspects* of a failure, and tries them. These are the last faults of the server that broke a rule.
 //!
-//! The command prints an *account* of each failure: the lines that explain it. One row says which faults were needed.
-//! That must take only a few runs, so each of at most three suspects gets two:
+//! raftbox prints an *account* of each failure: the lines that explain it. One row says which faults were needed. That
+//! must take only a few runs, so each of at most three suspects gets two:
 //!
 //! ```text
 //! without "crash S2 at 1.2 s"    the run passes
-//! with that crash 1 ms later     the run still fails: this *control* shows that not any change hides the failure
+//! with that crash 1 ms later     the run still fails: this *control* shows that mere timing does not hide the failure
 //! ```
 
 use super::{Candidate, Relevance, Start, TriedFault, try_faults};
@@ -27,15 +27,15 @@ const EVENTS_MAX: u64 = 1_000_000;
 const RUNS_PER_SUSPECT: u64 = 2;
 /// The delay of a fault in its control run.
 const CONTROL_DELAY: Micros = 1_000;
-/// A fault counts as part of the account if a line of that follows within this time.
+/// A fault counts as part of the account if a line of the account follows it within this time.
 const ACCOUNT_WINDOW: Micros = 100_000;
 
 /// The server and the times that the account of a failure points to.
 #[derive(Clone, Debug)]
 pub struct FailureSite {
-    /// The server that has made the wrong step.
+    /// The server that has broken a rule.
     pub node: NodeId,
-    /// The time of that step.
+    /// The time at which it did so.
     pub at: Micros,
     /// The times of the account's lines.
     pub line_times: Vec<Micros>,
@@ -88,7 +88,8 @@ fn is_fault(act: &Act) -> bool {
     }
 }
 
-/// A step that may have caused the failure. The greatest is the likeliest: one in the account, and then the latest.
+/// A step that may have caused the failure. The derived order puts the likeliest last: a step in the account beats any
+/// other, and then a later step beats an earlier one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Suspect {
     is_in_account: bool,

@@ -1,4 +1,4 @@
-//! Describes the limits of a passing result for the command's short output, which must fit one screen.
+//! Describes the limits of a passing result for the short output of the command line, which must fit one screen.
 //!
 //! The limits come from the [`Scope`], the record of what a search has really tested. They are the parts that were left
 //! out or not judged, and the [`Gap`]s: things that were asked for and never happened. Where it can, each [`Limit`]
@@ -27,7 +27,8 @@ impl Limit {
     }
 }
 
-/// Returns the name of a gap. A kind of fault has its key, because a step of the same name may have happened.
+/// Returns the name of a gap. A kind of random fault gets its full key, such as `faults.pause`, because a scripted
+/// `pause` may have happened.
 fn short_name(gap: &Gap) -> String {
     let is_kind = gap.topic == Topic::Fault && gap.name != ALL_FAULTS;
     if is_kind { format!("faults.{}", gap.name) } else { gap.name.clone() }

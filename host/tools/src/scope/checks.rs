@@ -1,8 +1,9 @@
 //! Adds the checks of a finished run to its scope: the judged properties, the excuses, and the output of programs.
 //!
-//! The *scope* counts what a run has really tested, and `Tally::conclude` fills it. Each item states the meaning of a
-//! count of 0, its [`Absence`], with a remedy for the user. That matters only if no seed of a search has the item.
-//! `Normal` is silent, and `Notable` warns. `Rare` and `Missed` prevent a pass in a large search, and `Certain` always.
+//! An *excuse* is a failure that does not count. The *scope* counts what a run has really tested, and `Tally::conclude`
+//! fills it. Each item states the meaning of a count of 0, its [`Absence`], with a remedy for the user. That matters
+//! only if no seed of a search has the item. `Normal` is silent, and `Notable` warns. `Rare` and `Missed` prevent a
+//! pass in a large search, and `Certain` always.
 //!
 //! *Programs* are ordinary servers. raftbox learns their roles and terms from *log rules*, such as `log.leader`:
 //! patterns for the lines that they print. A rule that never matches would turn its properties off unnoticed.
@@ -26,7 +27,7 @@ use raftbox_scenario::{Admin, FaultKind, Program, Scenario};
 pub(super) const NEVER_JUDGED: [&str; 3] = [LOG_RULES, MACHINE_LIMITS, REPLIES];
 
 const SNAPSHOTS: &str = "snapshots installed";
-/// The actions of programs that no key asks for.
+/// The actions of programs that are not requests from the table `[client]`, so their absence is only a warning.
 const OPTIONAL_ACTIONS: [&str; 3] = ["changes of leader", SNAPSHOTS, WATCH_REQUEST];
 
 /// Returns what it means if a property is never judged. Programs have only the properties that their file or their
@@ -44,7 +45,8 @@ fn absence_of_property(scenario: &Scenario, property: &str) -> Absence {
 
 /// Says what would make a server install a snapshot. `would_be_seen` is false if raftbox might not notice that.
 fn remedy_for_snapshots(scenario: &Scenario, would_be_seen: bool) -> &'static str {
-    // `chaos` switches this fault off if the servers have no lever for it.
+    // A *lever* lets raftbox make a server's Raft library take a snapshot. Without one, the profile `chaos` switches
+    // this fault off.
     let has_lever = scenario.faults.has(FaultKind::Compact) && !scenario.faults.is_off(FaultKind::Compact);
     if has_lever && would_be_seen {
         "run more seeds"
@@ -79,7 +81,8 @@ impl Scope {
     /// Adds whether each property was judged, and on what evidence.
     fn add_properties(&mut self, scenario: &Scenario, rulings: &[Ruling]) {
         let mut rulings = Vec::from_iter(rulings);
-        // Each failure of a program has a ruling of its own, but the property counts once.
+        // A *ruling* is the result of a property. Each failure of a program has a ruling of its own, but the property
+        // counts once.
         rulings.dedup_by_key(|ruling| ruling.property);
         rulings.retain(|ruling| !NEVER_JUDGED.contains(&ruling.property));
 
@@ -97,14 +100,15 @@ impl Scope {
         }
     }
 
-    /// Adds the properties that are off, each with the note or the key that switches it on.
+    /// Adds the properties that are off, each with the *note* (a node's report of its state) or the scenario key that
+    /// would switch it on.
     pub fn add_disabled_properties(&mut self, properties: Vec<(&str, String)>) {
         for (property, remedy) in properties {
             self.add(Topic::Off, property, Item::counted(1).because(remedy));
         }
     }
 
-    /// Adds the findings that do not fail a guest, each with its property.
+    /// Adds the warnings of the checkers, each as its property and its text. They do not fail a run.
     #[cfg(not(target_family = "wasm"))]
     pub(crate) fn add_warnings(&mut self, warnings: &[(&str, &str)]) {
         for (property, warning) in warnings {

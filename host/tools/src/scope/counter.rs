@@ -1,12 +1,12 @@
 //! Counts what happens in the events of a run: its faults, and the actions of its cluster.
 //!
-//! Two users read this one [`Counter`]. The *tally* of a run reports its numbers, such as "12 crashes". The *scope*
-//! decides whether a run has tested what its scenario asks for, so the counter also records whether the faults have hit
+//! The [`Counter`] has two readers. The *tally* of a run reports its numbers, such as "12 crashes". The *scope* decides
+//! whether a run has tested what its scenario asks for, so the counter also records whether the faults have hit
 //! anything.
 //!
 //! The nodes are *guests*, Rafts that are written for raftbox, or *programs*, ordinary servers. A *lever* makes the
 //! Raft library of a program do something, such as taking a snapshot. A *move* is a series of faults that waits for
-//! states.
+//! states. It reaches its *situation* when the state that it aims at occurs. A *hunt* runs many seeds.
 
 use raftbox_abi::boundary::status::FULL;
 use raftbox_abi::client::{self, Reply, Request};
@@ -129,8 +129,8 @@ const BUCKETS: u64 = 256;
 #[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct Counter {
     numbers: Numbers,
-    /// The scheduler's record of the messages and syncs that faults have hit. `None` without a scheduler, as in the
-    /// page.
+    /// The scheduler's record of the messages and syncs that faults have hit. `None` if the counter sees only events,
+    /// as in raftbox's web page.
     pub(crate) fault_hits: Option<FaultHits>,
     pub(super) has_synced: bool,
     /// Whether a lying disk has answered a sync.
@@ -155,6 +155,7 @@ pub struct Counter {
     pub(super) performed_levers: BTreeMap<FaultKind, u64>,
     /// The moves that have begun, each with the number of times that it has reached its situation.
     pub(super) moves: BTreeMap<String, u64>,
+    /// The number of times that each node has booted.
     pub(super) boots: BTreeMap<NodeId, u32>,
 
     /// The clients whose last request is a fault, each with its kind.
@@ -165,7 +166,7 @@ pub struct Counter {
     started: BTreeSet<NodeId>,
     /// The programs that have got SIGTERM since their start.
     terminating: BTreeSet<NodeId>,
-    /// The terms with a leader. A leader reports its role again when the members change, so each term counts once.
+    /// Each leader with its term. A leader reports its role again when the members change, so each term counts once.
     leader_terms: BTreeSet<(NodeId, u64)>,
     /// The lost messages that the network can still deliver late, in buckets by their numbers.
     lost_messages: Vec<Vec<MessageName>>,
@@ -360,7 +361,7 @@ impl Counter {
             Decision::Failed { .. } => self.add(Happening::FailedWrite),
             Decision::Misdirected { .. } => self.add(Happening::MisdirectedWrite),
             Decision::Chance { .. } => {
-                // Released JSON of programs has this count under both names.
+                // For programs, the JSON of earlier releases has this count under both names, so both stay.
                 self.add(Happening::FaultPoint);
                 self.add(Happening::Failpoint);
             }

@@ -1,4 +1,5 @@
-//! Counts the steps and answers that the checker of each property has examined, for each Raft group.
+//! Counts the steps of Raft and the answers to clients that the checker of each property has examined, for each Raft
+//! group.
 //!
 //! A property that holds proves nothing if its checker saw nothing. With several groups, one can be busy while another
 //! has no commit at all. The report of a search then names the difference:

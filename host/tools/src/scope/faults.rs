@@ -13,7 +13,8 @@
 //! | `Missed` | the fault was drawn, and had no effect | no server printed the line that it waited for |
 //! | `Rare` | bad luck | this seed did not draw it |
 //!
-//! The kind `Sites` stands for the fault points in the nodes' own code. It has no interval.
+//! Each kind has a mean *interval* between its faults, the key `every`. The exception is `Sites`, which stands for the
+//! fault points in the nodes' own code. The *fault window* is the time in which faults happen.
 
 use super::{Absence, Counter, Item, Scope, Topic, switched_off};
 use raftbox_event::units::Span;
@@ -139,7 +140,8 @@ impl Diagnosis {
     }
 }
 
-/// Whether a kind must happen even if the file does not name it. Most kinds of `chaos` need not fit each cluster.
+/// Whether a kind must happen even if the file does not name it. The profile `chaos` switches on many kinds, and most
+/// of them need not fit each cluster.
 fn is_required(scenario: &Scenario, kind: FaultKind) -> bool {
     scenario.profile != "chaos"
         || kind.has_trait(FaultTrait::Required)
@@ -147,13 +149,14 @@ fn is_required(scenario: &Scenario, kind: FaultKind) -> bool {
 }
 
 impl Scope {
-    /// Demands the kinds of faults that a file names, also if its profile has them.
+    /// Requires each kind of fault that the user's file names, even if its profile (its set of defaults) has that kind
+    /// too.
     ///
     /// Each gets a count of 0 before the first seed, to which the runs add. `lacks_sites` says that no node has a fault
     /// point.
     ///
-    /// A ledger identifies its checks by a hash of these items. If a text changes, the seeds in older ledgers run
-    /// again.
+    /// A ledger, the file with the result of each seed, stores a hash of these items. So if one of these messages
+    /// changes, the seeds in older ledgers run again.
     pub fn demand_faults(&mut self, scenario: &Scenario, file: OwnFile<'_>, lacks_sites: bool) {
         switched_off::check_scenario(scenario, file);
         for (kind, interval) in enabled_kinds(scenario) {
@@ -202,7 +205,8 @@ impl Scope {
         }
     }
 
-    /// Adds the moves that have begun. Each counts the times that it has reached its situation.
+    /// Adds the *moves* that have begun: series of faults that wait for states. Each counts the times that it has
+    /// reached its *situation*, the state that it aims at.
     fn add_moves(&mut self, counter: &Counter) {
         for (name, count) in &counter.moves {
             let advice = if Move::named(name).is_ok_and(Move::needs_forwarding) {
@@ -289,7 +293,8 @@ impl Scope {
             let is_lever = kind.has_trait(FaultTrait::Lever) && scenario.has_programs();
             let mut diagnosis = match find_obstacle(scenario, kind, interval) {
                 Some(obstacle) => Diagnosis::new(kind, Absence::Certain, &obstacle),
-                // The step of a lever knows best why it did nothing: the library may lack that lever.
+                // A *lever* makes a server's Raft library do something, such as taking a snapshot. The library may lack
+                // it, and only the step's miss says so.
                 None if is_lever && effective_onsets.is_empty() => Diagnosis::from_run(kind, onsets, why_missed),
                 None => Diagnosis::from_run(kind, onsets, why_idle.or(why_missed)),
             };

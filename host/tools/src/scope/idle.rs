@@ -40,7 +40,8 @@ impl Counter {
         let has_hit_calls = self.calls_hit(kind) != Some(0);
         let is_accepted = self.accepted.contains(&kind);
 
-        // Only the scheduler knows these. Without one, they count as hits.
+        // Only the scheduler knows whether a fault has held or slowed a message, or stalled a sync. Without its record,
+        // assume that it has.
         let has_held = self.fault_hits.is_none_or(|hits| hits.has_held);
         let has_slowed = self.fault_hits.is_none_or(|hits| hits.has_slowed);
         let has_stalled = self.fault_hits.is_none_or(|hits| hits.has_stalled);
@@ -73,8 +74,8 @@ impl Counter {
         if has_effect { None } else { Some(reason_if_idle) }
     }
 
-    /// Returns the reason why no step with the verb of this one can have had an effect, and whether bad luck explains
-    /// that.
+    /// Returns the reason why no step of this kind, such as `pause`, can have had an effect. The absence is `Missed` if
+    /// bad luck can explain that, and otherwise `Certain`.
     pub(super) fn idle_act(&self, act: &Act) -> Option<(Absence, &'static str)> {
         let is_cut = matches!(act, Act::Cut(..) | Act::Partition(_) | Act::Isolate(..));
         let kind = match act {

@@ -16,7 +16,7 @@ const AGAIN: &str = "faults.crash.again";
 const BURST: &str = "faults.burst";
 
 impl Scope {
-    /// Demands the rates that a file sets.
+    /// Adds an item with a count of 0 for each rate that the user's file sets, and for its bursts.
     pub fn demand_rates(&mut self, scenario: &Scenario, file: OwnFile<'_>) {
         let Scenario { network, faults, duration, .. } = scenario;
         if faults.burst.is_some() && file.has(BURST) && !faults.is_off(FaultKind::Burst) {
@@ -33,6 +33,7 @@ impl Scope {
                 self.add(Topic::Rate, key, Item::counted(0).if_absent(absence, format_args!("`{key}` never {why}")));
             }
         };
+        // The rates must be in the order of their keys in `RATES`.
         let Network { loss, duplicate, reorder, late, corrupt, spike, .. } = network;
         for (key, rate) in RATES.into_iter().zip([loss, duplicate, reorder, late, corrupt, spike]) {
             demand(key, rate, Absence::Rare, "hit a message; use a higher rate, or remove it");

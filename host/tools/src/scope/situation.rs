@@ -4,7 +4,7 @@
 //! of that failure: kinds of faults, steps, and *moves*, which are series of faults that wait for states. If no seed
 //! reaches the situation any more, the file tests nothing, and so must not pass.
 //!
-//! Only faults and steps count, and no symptom of the bug. So a repaired node reaches the same situation.
+//! A situation has only faults and steps, and no symptom of the bug. So a repaired node reaches the same situation.
 
 use super::checks::NEVER_JUDGED;
 use super::{Absence, Item, Scope, Topic};

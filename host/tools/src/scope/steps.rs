@@ -1,7 +1,7 @@
 //! Adds the steps of a scenario to the scope of a run, which lists what the run has really tested.
 //!
-//! A step has an effect unless the scheduler reports a [`Miss`] for it, or it has hit nothing. The [`Absence`] of the
-//! others says whether the run can still pass:
+//! A step has an effect unless the scheduler reports a [`Miss`] for it, or it has hit nothing. For a step without an
+//! effect, its [`Absence`] says whether the run can still pass:
 //!
 //! ```text
 //! step                                         absence
@@ -34,8 +34,8 @@ fn disturbs(act: &Act) -> bool {
     }
 }
 
-/// Whether an act must have an effect. Steps about single messages and syncs fit only one run, so a repaired node can
-/// lack them.
+/// Whether an act must have an effect. A step that names a single message or sync need not: after a bug fix, the node
+/// may never produce that message or sync.
 fn is_required(scenario: &Scenario, act: &Act) -> bool {
     match act {
         Act::Crash(..) | Act::Kill(_) | Act::Terminate(_) | Act::Pause(_) | Act::Clock(..) | Act::Operate(_) => true,
@@ -97,7 +97,8 @@ impl Scope {
 fn absence_of_miss(scenario: &Scenario, act: &Act, miss: &Miss) -> Absence {
     match act {
         _ if !is_required(scenario, act) || scenario.expect.is_some() => Absence::Notable,
-        // Whether a turn reaches the point of this crash depends on the seed.
+        // This crash waits for a point within a *turn*, one call of a node. Whether the node reaches it depends on the
+        // seed.
         Act::Crash(_, Some(_)) if miss.was_tried => Absence::Rare,
         _ => Absence::Certain,
     }

@@ -23,10 +23,11 @@ pub(super) fn check_scenario(scenario: &Scenario, file: OwnFile<'_>) {
     }
 }
 
-/// Checks the events of a run with only random faults. Steps can ask for any fault.
+/// Checks the events of a run with only random faults. It skips a run with scripted steps, because those can ask for
+/// any fault.
 ///
 /// # Panics
-/// If they show a kind that is off, and no kind that is on has that event among its own steps.
+/// If the events have the sign of a kind that is off, and no kind that is on leaves the same sign.
 #[cfg_attr(target_family = "wasm", allow(dead_code, reason = "the page has no searches"))]
 pub(crate) fn check_run(plan: &Plan, counter: &Counter) {
     let scenario = &plan.scenario;
@@ -36,7 +37,7 @@ pub(crate) fn check_run(plan: &Plan, counter: &Counter) {
 
     let faults = &scenario.faults;
     let is_in_walk = |kind| faults.walk && matches!(kind, FaultKind::Members | FaultKind::Replace);
-    // With `core`, the end of the fault window can cut off the nodes outside the healed majority.
+    // With `core`, only a majority of the nodes is healed when the faults end, and the others can be cut off.
     let is_used_by_core = |kind| faults.core && kind == FaultKind::Partition;
     let is_on =
         |&kind: &FaultKind| (faults.has(kind) || is_in_walk(kind) || is_used_by_core(kind)) && !faults.is_off(kind);
@@ -81,7 +82,7 @@ fn sign_of(kind: FaultKind, counter: &Counter) -> (bool, &'static [FaultKind]) {
         Kind::Swap => (has(Happening::Swap), &[]),
         Kind::Sites => (has(Happening::FaultPoint), &[]),
 
-        // No event tells these cuts apart. Delays have no event, and the other kinds consist of those above.
+        // No event tells these cuts apart.
         Kind::Partition | Kind::OneWay | Kind::Deaf | Kind::Mute | Kind::Flap | Kind::Bridge => (
             has(Happening::Cut),
             &[
@@ -96,6 +97,7 @@ fn sign_of(kind: FaultKind, counter: &Counter) -> (bool, &'static [FaultKind]) {
                 Kind::Moves,
             ],
         ),
+        // Delays have no event, and the remaining kinds consist of those above.
         _ => (false, &[]),
     }
 }

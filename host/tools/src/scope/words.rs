@@ -1,4 +1,5 @@
-//! Describes a scope to people: the faults that happened, the properties that were judged, and the limits of a result.
+//! Describes a *scope*, the record of what a search has really tested: the faults that happened, the properties that
+//! were judged, and the limits of a result.
 //!
 //! A full report has the *overview*, then the *exceptions*, which qualify a pass, and then the *gaps*, which were asked
 //! for and never happened. `brief` shortens the same lines for one screen.
@@ -33,7 +34,8 @@ impl Scope {
         lines
     }
 
-    /// Says how many runs of a kept file have reached its situation, if any has.
+    /// Says how many runs of a *kept file*, a regression test, have reached the conditions of its original failure.
+    /// Returns `None` if none has.
     #[must_use]
     pub fn situation_line(&self) -> Option<String> {
         let (situation, item) = self.items(Topic::Situation).find(|(_, item)| item.count > 0)?;

@@ -39,6 +39,7 @@ pub(super) struct Collector<'a, I: Iterator<Item = u64>> {
     /// The seeds that failed in an earlier search, sorted.
     pub(super) retried_seeds: &'a [u64],
     pub(super) ledger: LedgerWriter,
+    /// The files that the programs read while they run, for the ledger.
     pub(super) inputs: Option<&'a dyn Inputs>,
     pub(super) observer: &'a mut dyn Observer,
     /// Once this is true, the threads start no more seeds.
@@ -94,7 +95,7 @@ impl<I: Iterator<Item = u64>> Collector<'_, I> {
         }
     }
 
-    /// Passes the number of seeds that will probably follow to the programs, which choose their compiler by it.
+    /// Reports how many more seeds will probably run. The tested programs use that number to choose their compiler.
     pub(super) fn report_forecast(&self, started_seeds: u64) {
         let Some(forecast) = self.forecast else { return };
         // Any seed can be the last one of a search that stops at a failure.
