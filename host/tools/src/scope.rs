@@ -18,8 +18,8 @@
 //! An *excuse* is a failure that does not count, such as the exit of a server after an injected disk error. A *ledger*
 //! is the file with the result of each seed. It stores their scopes, so the serialised names must stay.
 //!
-//! A *move* is a series of faults that waits for states of the nodes. A *kept file* is a regression test that `raftbox
-//! keep` has made from a failure. The *situation* of either is the set of conditions that it should bring about. A
+//! A *move* is a series of faults that waits for states of the nodes. A *kept file* is a regression test that was made
+//! from a failure by `raftbox keep`. The *situation* of either is the set of conditions that it should bring about. A
 //! *guest* is a Raft node that is written for raftbox, and a *program* is an ordinary server.
 //!
 //! | file | adds |

@@ -116,8 +116,8 @@ fn list_names(program: &Program, settings: &Settings, pattern: &str) -> Option<V
 
 /// Returns the names in the output of `-test.list`, each once.
 ///
-/// The program can print its own text too. In `loading... TestA`, a listed name follows such text, whereas `in
-/// TestMain` is only the program's own line. To tell them apart, `list_nothing` returns the program's output for a
+/// The program can print its own text too. In `loading... TestA`, a listed name follows such text. But a line such as
+/// `in TestMain` is only the program's own. To tell them apart, `list_nothing` returns the program's output for a
 /// pattern that matches no test.
 fn parse_names(listing: &str, list_nothing: &dyn Fn() -> Option<String>) -> Option<Vec<String>> {
     let mut cached_own_output = None;
