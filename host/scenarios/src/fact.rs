@@ -53,12 +53,11 @@ enum Relation {
     VotedFor,
     /// `S1 has printed ready`: The program has printed a line with this text.
     HasPrinted,
-    /// `S1 prints ready`: The program has printed such a line in the last *turn*, the latest call into a node.
+    /// `S1 prints ready`: The program has printed such a line just now, in the last turn.
     Prints,
-    /// `S1 does something rare`: The program has just done something that no server has done before in this run.
+    /// `S1 does something rare`: The program has just done something at which the fault `rare` aims.
     DoesRare,
-    /// `S1 reports install`: The server has just reported an event of this kind, through a printed line or through its
-    /// *tap*, a hook in its Raft library.
+    /// `S1 reports install`: The server's tap, or a line that it prints, has just reported a fact of this kind.
     Reports,
 }
 
