@@ -147,6 +147,7 @@ pub struct Evidence {
     pub(crate) reads: Vec<(EventNumber, NodeId, FileRead)>,
     /// The machine behind each ID by which the facts up to the failure name a Raft node.
     pub(crate) machines_by_raft_id: BTreeMap<String, NodeId>,
+    /// The restarts of programs. A run of guests has none here.
     pub(crate) restarts: Vec<Restart>,
     pub(crate) traffic: Traffic,
     pub(crate) disk_writes: DiskWrites,

@@ -1,8 +1,11 @@
-//! Explains a failure in at most nine lines: the promise, the server that broke it, and the events that led there.
+//! Explains a failure: the promise, the server that broke it, and at most nine events that led there.
 //!
-//! That explanation is a [`FailureAccount`], and its lines are the *chain*. It starts from a [`Breach`], the violation
-//! of a property as a checker reports it. Each kind of violation has its own rules. These choose lines from the
-//! [`Evidence`], the most important one first. This file picks the rules, and assembles the result.
+//! That explanation is a [`FailureAccount`]. Each of the events is a *line*, and together they are the *chain*. The
+//! printed text has further rows, which `failure/text.rs` adds.
+//!
+//! An account starts from a [`Breach`], the violation of a property as a checker reports it. Each kind of violation has
+//! its own rules. These choose lines from the [`Evidence`], the most important one first. This file picks the rules,
+//! and assembles the result.
 //!
 //! A line is marked as the *wrong step* only if it breaks a rule by itself, or if a crash after it lost acknowledged
 //! data. Otherwise the line that shows the violation is the *harm*.
