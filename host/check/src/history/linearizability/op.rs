@@ -19,9 +19,11 @@ pub(super) struct Op {
     pub(super) invoked_at: u64,
     /// The last time at which it may take effect. It is `u64::MAX` without an answer.
     pub(super) returned_at: u64,
-    /// The index of an equal operation with the same answer, which was invoked earlier and has returned no later.
+    /// The index of an equal operation with the same answer, which was invoked earlier and has returned no later. The
+    /// two are interchangeable, so the search can skip orders that place this one first.
     pub(super) equal_predecessor: Option<u32>,
-    /// If the key is only read and appended to, the index of the operation that read its longest value.
+    /// If the key is only read and appended to, the index of the operation that read its longest value. Until that read
+    /// is placed, the search skips orders in which the key can no longer grow to that value.
     pub(super) longest_read: Option<u32>,
 }
 
@@ -61,6 +63,7 @@ impl Op {
     /// Computes the right answer to the operation if its key has `value`. Also returns the [`ValueOp`] with that
     /// answer.
     pub(super) fn answer_for(self, call: &Call, value: ValueId, values: &mut Values) -> Option<(ValueOp, Answer)> {
+        // A key's initial value can be unknown, and a value that is only partly known gives no single right answer.
         if !Values::is_known(value) {
             return None;
         }
