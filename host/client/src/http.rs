@@ -9,6 +9,9 @@ use crate::dialect::Envelope;
 /// Returns a request. The headers of the dialect replace the usual ones.
 pub(crate) fn request(method: &str, path: &str, body: &str, envelope: Envelope<'_>) -> Vec<u8> {
     let (host, own) = (envelope.host, envelope.headers());
+
+    // Guess the content type from the body. The quirk keeps the behaviour of releases before 0.1.3, which sent a body
+    // such as `a=b` as plain text, and not as a form.
     let is_verbatim = envelope.dialect.quirks.no_form_content_type;
     let kind = match body {
         _ if body.starts_with(['{', '[', '"']) => "application/json",

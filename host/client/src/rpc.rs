@@ -15,7 +15,8 @@ pub(crate) struct Rpc {
     pub(crate) deadline: Nanos,
     /// The bytes of the reply so far.
     pub(crate) received: Vec<u8>,
-    /// Why the connection has ended. A close by the server counts as `Reset`, and the deadline as `Again`.
+    /// Why the transfer has ended, or `None` while it goes on. Besides the errors of the socket, `Reset` stands for a
+    /// normal close by the server or a reply above `REPLY_BYTES_MAX`, and `Again` for a passed deadline.
     pub(crate) end_reason: Option<Errno>,
     socket: SocketId,
     unsent: Vec<u8>,
@@ -40,6 +41,7 @@ impl Rpc {
     /// Sends and receives as much as it can. Returns whether the connection has ended or timed out.
     pub(crate) fn advance(&mut self, process: &mut NativeProcess) -> SyscallResult<bool> {
         self.end_reason = match self.transfer(process) {
+            // The server has closed the connection, or the reply is too long.
             Ok(()) => Some(Errno::Reset),
             Err(SyscallError::Failed(Errno::Again)) if process.now() < self.deadline => None,
             Err(SyscallError::Failed(errno)) => Some(errno),
@@ -74,7 +76,9 @@ impl Rpc {
     ) -> SyscallResult<Option<(bool, String)>> {
         self.advance(process)?;
 
-        // An HTTP body without a length is complete only if the server has closed the connection.
+        // An HTTP body without a length ends when the server closes the connection. Every end except a refusal or a
+        // timeout counts as such a close. That includes a real reset and a reply that is too long, so such a body can
+        // be incomplete.
         let is_closed = !matches!(self.end_reason, None | Some(Errno::Refused | Errno::Again | Errno::TimedOut));
         if let Some(reply) = config.protocol.decode(&self.received, is_closed) {
             return Ok(Some(reply));
