@@ -82,9 +82,10 @@ impl Traffic {
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         let moment = observed.moment();
         match *observed.event {
-            // This is a fault inside a turn, so it begins no new one.
+            // `Decide` records a fault that was injected inside the current turn, so it begins no new one.
             Event::Cause(Cause::Decide { .. }) => {}
             Event::Cause(ref cause) => self.begin_turn(cause, observed),
+            // `Moot` says that the simulator has ignored the last cause.
             Event::Effect(Effect::Moot { .. }) => self.cancel_ignored_turn(moment.number()),
             Event::Effect(Effect::Sent { message: name, bytes, .. }) => {
                 if let Some(message) = Message::decode(name, bytes, moment) {
@@ -136,6 +137,7 @@ impl Traffic {
     fn record_history_line(&mut self, client: NodeId, line: &str, moment: EventRef) {
         let Some(json) = entry_in(line) else { return };
         let Ok(entry) = serde_json::from_str::<Value>(&json) else { return };
+        // An entry names its sequential client in the field `process`, or else in `client`.
         let process = entry.get("process").unwrap_or(&entry["client"]).to_string();
         let begins_operation = entry["type"].as_str().is_some_and(|kind| kind.ends_with("invoke"));
 

@@ -4,9 +4,10 @@
 //! A line of an account names *actions*, such as a write or a reply, by their events. Events have no stacks. So the
 //! caller runs the seed again, records the stacks of [`FailureAccount::wanted_stacks`], and passes them back.
 //!
-//! The innermost call of a stack often only prints, or writes to a socket. So each stack has one *deciding* call, which
-//! the picture names. `wanted` chooses other stacks of the run, and `compare` finds that call with them. For example, a
-//! server has sent its vote before it saved it:
+//! The innermost call of a stack often only prints, or writes to a socket. So each stack has one *deciding* call: the
+//! line of code that chose to act, which the account highlights. To find it, the module `wanted` chooses related events
+//! of the run, and the module `compare` compares their stacks with this one. For example, a server has sent its vote
+//! before it saved it:
 //!
 //! ```text
 //! the reply   write:124 ← send:66 ← vote:81 ← run:9
@@ -50,28 +51,38 @@ pub(super) const FRAMES_MAX: usize = 4;
 fn locate_action(action: ActionKind, event: EventNumber, wanted: &WantedStacks, sources: &Sources) -> Option<Source> {
     let stack = sources.stacks.get(&event)?;
 
-    // If reports of other kinds have the same innermost calls, those calls only pass a report on. Omit them if they are
-    // the user's code, such as a print function. The calls of a library stay, because they also change its state.
+    // The first `reporting_count` calls also occur in facts of other kinds, like `fact:29` in the header. They only
+    // pass a report on. Omit them if they are the user's code, such as a print function. The calls of a library stay,
+    // because they also change its state.
     let reporting_count =
         compare::reporting_calls(&stack.frames, stacks_to_compare(&wanted.other_kinds, event, sources));
     let omitted_count = stack.frames[..reporting_count].iter().take_while(|frame| !frame.in_dependency).count();
     let frames = &stack.frames[omitted_count..];
 
-    // The candidates for the deciding call, the best one first. Each is an index into `frames`.
+    // Four candidates for the deciding call follow, the best one first. Each is an index into `frames`, where 0 is the
+    // innermost call.
+    //
+    // 1. The call in the function that has ordered this action and another one, like `vote:81` in the header. With
+    // several other actions, the innermost such call is the most specific.
     let ordering_call = stacks_to_compare(&wanted.ordered_with, event, sources)
         .filter_map(|other| compare::parting_call(frames, other))
         .min();
+    // 2. For a wrong log line, the first call that differs from an earlier line, like `vote:30`. The number of shared
+    // calls is also the index of that call. The highest index skips the calls shared with any of the lines.
     let call_unlike_earlier_logs = stacks_to_compare(&wanted.earlier_logs, event, sources)
         .filter_map(|other| compare::shared_calls(frames, other))
         .max();
+    // 3. For a fact, the first call outside the reporting calls, like `commit:156`.
     let caller_of_report = reporting_count - omitted_count;
+    // 4. The innermost call in the user's own code.
     let innermost_user_call = frames.iter().position(|frame| !frame.in_dependency);
 
     let deciding = match (ordering_call.or(call_unlike_earlier_logs), action) {
         (Some(index), _) => index,
         (None, ActionKind::Step) => caller_of_report,
-        // A library's own goroutine, such as the writer of gRPC, sends all messages with one stack, which says nothing.
-        // An "earlier" stack is different: it has the calls that returned before the library acted.
+        // A library's own goroutine, such as the writer of gRPC, sends all messages with one stack. So drop the stack
+        // of a message if it has no call of the user. Keep it if `is_earlier` is set: it is then not the stack of the
+        // send, but that of an earlier call which led to the send.
         (None, ActionKind::Send | ActionKind::Answer) if !stack.is_earlier => innermost_user_call?,
         (None, _) => innermost_user_call.unwrap_or(0),
     };
@@ -130,18 +141,21 @@ impl FailureAccount {
 
     /// Puts each line about a packet before the lines whose events came after the call that sent it.
     ///
-    /// A machine sends its packets only at the end of a turn, so the events alone would show a send after a later sync.
+    /// A *turn* is the reaction of a simulated machine to one input. Its packets get their events only at the end of
+    /// the turn. So if a program calls `send` and then `fsync`, the events alone would show the sync first.
     fn move_sends_to_their_calls(&mut self, sources: &Sources) {
         let events = Vec::from_iter(self.chain.iter().map(Line::event_number));
 
-        // `false` sorts first, so a send comes before the line of the event that followed its call.
+        // `sent_before` maps the event of a packet to the first event after its call, in the example the sync. Sort the
+        // packet by that event. `false` sorts first, so the send comes before that event's own line.
         self.chain.sort_by_key(|line| match sources.sent_before.get(&line.event_number()) {
             Some(&next_event) => (next_event, false),
             None => (line.event_number(), true),
         });
 
-        // The picture orders its parts by events. So draw each moved line at the event of the line whose position it
-        // has taken, and move its arrows there too.
+        // The account's diagram orders its parts by event number, and so would undo this sort. `events` has the numbers
+        // in the old order. Draw each moved line at the number that its new position had, and move the ends of its
+        // message arrows there too. A send (12) and a sync (10) are drawn at 10 and 12.
         let mut moves = BTreeMap::new();
         for (line, event) in self.chain.iter_mut().zip(events).filter(|(line, event)| line.event_number() != *event) {
             line.drawn_at = Some(event);
@@ -155,13 +169,16 @@ impl FailureAccount {
     /// Adds the wanted stacks: those of the actions, and those of waiting threads if the cluster makes no progress.
     #[doc(hidden)]
     pub fn add_stacks(&mut self, wanted: &WantedStacks, sources: &Sources) {
+        // `samples` names two moments at which the blocked threads of each server are compared. Among equally unusual
+        // waits, those of `suspect`, the server that is blamed for the failure, come first.
         self.waits = self.samples.waits(sources, self.suspect);
 
         self.move_sends_to_their_calls(sources);
 
         let mut added_stacks: Vec<Vec<Frame>> = Vec::new();
         for line in &mut self.chain {
-            // A stack is shown once. Only the line of the wrong step or its harm can repeat that of an earlier line.
+            // A stack is shown once. Only a line with a *tag*, a title, can repeat the stack of an earlier line. A tag
+            // marks the *wrong step*, which broke a rule of Raft, or its *harm*, the failure that followed from it.
             let shows_violation = line.tag().is_some();
             let compare_from = if shows_violation { added_stacks.len() } else { 0 };
 

@@ -4,6 +4,10 @@
 //! many writes to show. So the film shows the first ones, one after each election, those to a new key, and fewer and
 //! fewer others. In the pause before such a write, an *aside* suggests what the viewer could try, or explains the
 //! picture.
+//!
+//! All lines of this file are *calm*: they have the lowest priority, and fill times in which nothing else needs a
+//! caption. A line has a sentence (`text`), a second one with details (`more`), and a reason that the viewer can open
+//! (`because`).
 
 use super::writer::{FIRST_FEW, Writer, screen_time, slow_motion_gap};
 use crate::view::client::{Operation, Outcome};
@@ -33,7 +37,7 @@ const ASIDE_TIME: Micros = 60_000;
 struct Spacing {
     /// The time from which the next write is shown.
     due: Micros,
-    /// The number of shown writes that lengthen the gap to the next one.
+    /// The number of shown writes, but halved at each election. The gap to the next shown write grows with it.
     shown: u32,
     /// The number of elections before the last write.
     elections: usize,
@@ -85,15 +89,21 @@ impl Writer<'_> {
 
         let mut spacing = Spacing::default();
         let mut asides = Asides { ideas: ideas.into_iter().peekable(), explanations: 0 };
+        // The time at which all operations so far have ended. A slow one counts only for `WRITE_TIME_MAX`.
         let mut busy_until = 0;
+        // The number of shown writes. Unlike `spacing.shown`, it never falls.
         let mut shown = 0;
         for operation in operations {
             let start = operation.asked.at;
             let end = operation.ended.as_ref().map_or(Micros::MAX, |(ended, _)| ended.at);
-            // The quiet time before this operation begins after the earlier ones have ended, and is at most
-            // `ASIDE_TIME` long.
+
+            // An aside can fill the time from `quiet_from` to `start`. That time is at most `ASIDE_TIME` long, and is
+            // empty if an earlier operation is still running.
             let quiet_from = start.saturating_sub(ASIDE_TIME).max(busy_until).min(start);
             busy_until = busy_until.max(end.min(start + WRITE_TIME_MAX));
+
+            // In a run with few requests, slow down for each one, also for reads and failed writes, which get no line
+            // here.
             if shows_all {
                 self.slow_down(start, end.clamp(start + 1, start + WRITE_TIME_MAX), screen_time::WRITE);
             }
@@ -120,10 +130,14 @@ impl Writer<'_> {
                 self.add_aside(&mut asides, quiet_from, operation);
             }
 
-            // The film freezes at each copy of the first writes, and of those that the viewer has typed.
+            // With `shows_all`, this repeats the `slow_down` above. That is harmless, because slowdowns do not add up.
             self.slow_down(start, end, screen_time::WRITE);
             shown += 1;
             let mut line = write_line(self.recording, operation);
+
+            // The film freezes at each copy of the first writes, and of those that the viewer has typed. Other writes
+            // of a busy run are `BRIEF`: while the film plays, their caption counts the copies only after the write has
+            // ended.
             if shown <= FIRST_FEW || has_typed_key {
                 self.freeze_at_copies(operation, end);
             } else if !shows_all {
@@ -157,6 +171,7 @@ impl Writer<'_> {
         for message in tables.messages.sent_between(operation.asked.at, ended) {
             let confirms = message.shape() == Shape::AppendReply
                 && message.number("match").is_some_and(|matched| matched >= index);
+            // `program()` converts the sender's endpoint to its node ID. A sender that does not vote adds nothing.
             let with_sender = holders | (NodeSet::only(message.name.from.program()) & members.voting());
             if confirms && with_sender != holders && !members.is_quorum(holders) {
                 holders = with_sender;
