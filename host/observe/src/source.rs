@@ -34,13 +34,14 @@ impl fmt::Display for Frame {
 pub struct Stack {
     /// The calls.
     pub frames: Vec<Frame>,
-    /// Whether a library has caused the event later in the turn, after these calls had returned.
+    /// Whether these are the calls of an earlier moment in the turn, because the event's own stack has no source lines.
+    /// For example, a handler passes a reply to a library, which sends it after the handler has returned.
     pub is_earlier: bool,
 }
 
 impl Stack {
-    /// Decodes the stack that a Raft node written for raftbox has reported itself. Returns `None` if the bytes are
-    /// empty or invalid.
+    /// Decodes the stack in a *note*, in which a Raft node written for raftbox reports one of its steps. `location` is
+    /// the part of the note with the encoded calls. Returns `None` if it is empty or invalid.
     #[doc(hidden)]
     #[must_use]
     pub fn from_note(location: &[u8]) -> Option<Self> {
@@ -58,7 +59,8 @@ impl Stack {
 /// A goroutine or a thread that waits.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Waiter {
-    /// Identifies this wait among those of its program.
+    /// Identifies this wait within its program: the ID of the goroutine or thread, and a number that changes when it
+    /// waits anew. If two samples have the same pair, it was blocked for the whole time between them.
     pub wait: [u64; 2],
     /// The function of the standard library in which it waits, if that is known.
     pub call: Option<String>,
@@ -69,7 +71,7 @@ pub struct Waiter {
 /// An attempt of a program to read a file. Events do not record these.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FileRead {
-    /// It reads or maps the file with this number.
+    /// It reads or maps a file. The number identifies that file on the simulated disk.
     Content(u32),
     /// It asks for the status of this path, or opens it for reading. The path can be relative, and need not exist.
     Lookup(String),
@@ -82,11 +84,13 @@ pub enum FileRead {
 pub struct Sources {
     /// The stack of each effect that has one.
     pub stacks: BTreeMap<EventNumber, Stack>,
-    /// Maps the event of each sent packet that has a stack to the first event after the call that sent it. The two
-    /// differ, because a packet gets its own event only at the end of the turn.
+    /// For each sent packet that has a stack: its event, and the first event after the call that sent it. A packet gets
+    /// its event only at the end of the turn. So if a program calls `send` and then `fsync`, the sync can be event 10
+    /// and the packet event 12. The entry from 12 to 10 then says that the send came before the sync.
     pub sent_before: BTreeMap<EventNumber, EventNumber>,
     /// The goroutines or threads that are blocked after the turn of a cause, by the number of that cause.
     pub waiters: BTreeMap<EventNumber, Vec<Waiter>>,
-    /// The reads up to the last of those events, in order. Each has the cause of its turn, and its machine.
+    /// The attempts to read files, in order, from the start of the run to the last turn whose stacks were requested.
+    /// Each has the number of the cause that began its turn, and the machine that read.
     pub reads: Vec<(EventNumber, NodeId, FileRead)>,
 }
