@@ -35,7 +35,8 @@ impl Linked {
     /// Instantiates a program without threads, and gives the store its fuel: the instructions that it may run. Returns
     /// the function `_start`.
     pub(super) async fn instantiate(&self, store: &mut Store<Process>, fuel: u64) -> Result<TypedFunc<(), ()>> {
-        // A run must not depend on the base, but the work of instantiation does. So that work uses no fuel.
+        // A run must be the same whichever earlier build is its base. But the fuel that instantiation uses depends on
+        // the base. So a split program is instantiated with unlimited fuel, and gets its real amount afterwards.
         store.set_fuel(if self.split.is_some() { u64::MAX } else { fuel })?;
         let main = self.main.instantiate_async(&mut *store).await?;
         store.data_mut().memory = main.get_memory(&mut *store, "memory");
