@@ -15,7 +15,8 @@
 //! The turn records each decision as an event, with its position in the run. A replay has no scheduler and no
 //! injections. Its injector has the [recorded](Injector::recorded) decisions, and repeats each one at its position.
 //!
-//! Two exported names are easy to confuse: a [`Site`] is such a position, and [`Sites`] configures the fault points.
+//! The word "site" has two meanings in exported names. The type [`Site`] is such a position. In [`Sites`],
+//! `Concern::Site` and the field `site` of `Decision::Chance`, it means a fault point.
 
 use raftbox_abi::boundary::status;
 use raftbox_event::crash_point::CrashPoint;
@@ -168,8 +169,10 @@ impl Injector {
         self.decide_crash(site, Some(effect_number), effect)
     }
 
-    /// Like [`crashes`](Self::crashes), for a caller that does not count all effects. `nth` is the effect's number for
-    /// `CrashPoint::Nth`, or `None` if no pending crash may follow this effect.
+    /// Like [`crashes`](Self::crashes), but `CrashPoint::Nth` is compared with `nth` instead of the number in `site`.
+    ///
+    /// A turn leaves printed lines out of `nth`, so that a new log line does not move a crash. For a printed line
+    /// itself, `nth` is `None`, and only a recorded crash can follow it.
     pub(super) fn decide_crash(&mut self, site: Site, nth: Option<u32>, effect: &Effect<'_>) -> bool {
         if self.recorded.contains_key(&(Opportunity::Effect, site)) {
             return true;

@@ -43,6 +43,8 @@ impl Schedule<'_> {
                 for act in &acts {
                     schedule.act_at(at, act.clone());
                 }
+                // A task gets at most one isolation. All its acts name the same server, unless it replaces all voters.
+                // The isolation then hits the last replacement.
                 if let Some(last_act) = acts.last() {
                     schedule.maybe_isolate_leader(last_act, &mut draw);
                 }
@@ -74,6 +76,7 @@ impl Schedule<'_> {
     /// the request, but cannot commit it.
     fn maybe_isolate_leader(&mut self, task: &Act, draw: &mut Draw) {
         let Some(spec) = &self.scenario.faults.leader else { return };
+        // `operated` returns the machines that the act names, here only one.
         let Some(&node) = task.operated().first() else { return };
         let keeps_members =
             matches!(task, Act::Operate(Task::Upgrade(..) | Task::Replace(_, Replacement::NewAddress, _)));
@@ -110,7 +113,9 @@ impl PlannedMembers {
         let config = scenario.operator.clone().unwrap_or_default();
         let voters = starting_as(Standing::Voter);
 
-        // By default three voters stay. They are fewer if the cluster starts with fewer, or could not change otherwise.
+        // By default, at least three voters stay, or as many as the cluster starts with if that is fewer. The minimum
+        // is also below the number of machines: if each had to be a voter, no server could leave or join. The *main
+        // group* has the machines of the one Raft group that the operator manages.
         let all_but_one = scenario.main_group().len().saturating_sub(1);
         let default_min_voters = voters.len().min(all_but_one).clamp(1, 3);
         Self {
@@ -128,10 +133,13 @@ impl PlannedMembers {
         let node = pick(candidates.iter(), draw).expect("there is one");
         self.set_standing(node, standing);
 
-        // The operator sends this request, so its client does not matter.
+        // The operator sends this request itself. So it ignores the client (1), the key (`""`) and the node to ask
+        // (`None`).
         let request = Act::Request(1, Ask::new("", membership_change(&[(node, standing)])), None);
         let retire = Act::Operate(Task::Retire(Target::Node(node)));
-        // A removed server is shut down after its removal, or before, or it keeps running.
+
+        // `Retire` shuts a server down for good, and then removes it if it is still a member. So a server that leaves
+        // is removed and then shut down (0), or shut down and then removed (1), or removed and left running.
         match draw.below(4) {
             0 if standing == Standing::Removed => vec![request, retire],
             1 if standing == Standing::Removed => vec![retire],
@@ -161,7 +169,8 @@ impl PlannedMembers {
         changes
     }
 
-    /// Without `add`, a voter joins as a learner first. Servers such as etcd allow only one learner.
+    /// Whether a new voter can join now. If `[operator]` has no request `add`, which adds a voter directly, the server
+    /// joins as a learner first. There must then be no other learner, because servers such as etcd allow only one.
     fn can_add_voter(&self) -> bool {
         let joins_as_learner = self.config.can(Change::AddLearner) && !self.config.can(Change::Add);
         self.config.adds_voters() && (self.learners.is_empty() || !joins_as_learner)
