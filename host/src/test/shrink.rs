@@ -46,7 +46,8 @@ impl Runner {
             self.run_with_interruptions(seed, plan_that_lists_points(self.scheduling.overrides.interrupt.clone()))?;
         let Some(failure) = original.failures.into_iter().next() else { return Ok(None) };
 
-        // If a Go test fails alone, the trials need not run the other tests.
+        // If a Go test fails alone, the trials need not run the other tests. The `property` of a failure is the name of
+        // its test, and the pattern selects that test for Go's flag `-run`.
         let go_pattern = match &self.isolation {
             Isolation::PerGoTest(tests) if !original.fails_only_together => {
                 tests.pattern_to_run_alone(&failure.property)
@@ -80,6 +81,7 @@ impl Runner {
         };
         let last = runner.run_with_interruptions(seed, story_plan)?;
 
+        // `command_around_seed` returns the texts before and after the seed, so `join` puts the seed between them.
         let mut command = scheduling.command_around_seed(&self.command).join(&seed.to_string());
         if let Some(pattern) = &go_pattern {
             command += &format!(" -run {}", quoted(pattern));

@@ -162,7 +162,10 @@ fn wants_kept_files(flags: &Words) -> Result<bool, Error> {
     let mut flags = flags.clone();
     let has_single_seed = take_seeds(&mut flags)?.is_some_and(|seeds| seeds.end - seeds.start == 1);
     let is_first_shard = match flags.take_flags(&["--shard"]).last_value() {
+        // The value is `I/N`, for shard I of N. Shards count from 1.
         Some(shard) => shard.starts_with("1/"),
+        // Without the flag, the environment can name the shard, as in an array job. The result is `(I, N)`. Any range
+        // of several seeds gives the same one.
         None => shard::of_this_process(&(0..USUAL_SEED_COUNT), &mut io::sink()).0 == 1,
     };
     Ok(is_first_shard && !has_single_seed && !flags.has_flag("--pack") && !flags.has_flag("--compare"))

@@ -99,6 +99,8 @@ pub(crate) fn heading(cause: &Cause, message: &str, environment: &Environment) -
 
     let later = Vec::from_iter(cause.later.keys().map(String::as_str));
     if !later.is_empty() {
+        // List the names only if they take no more lines than their count does. `add_either` offers both texts, and
+        // `drop_all_details` picks the second one if that saves a line.
         let names = screen.marked(' ', Style::new(), &format!("failed later: {}", later.join(", ")));
         screen.add_either(names, Detail::Statistics, format!("  failed later: {} other properties\n", later.len()));
         screen.drop_all_details();
@@ -170,7 +172,8 @@ pub(crate) fn print_trials(
 fn add_rows(screen: &mut Screen, rows: Vec<BriefRow>) {
     let mut previous_label = String::new();
     for BriefRow { label, mark, text, kind } in rows {
-        // Red is only for the step that broke the rule, and for the step that shows the resulting harm.
+        // `BAD` is red. It is only for the marked steps: the one that broke the rule, and the one that shows the
+        // resulting harm. Faults and other steps with a `✗` get `DOUBT`, which is yellow.
         let style = match kind {
             RowKind::MarkedStep => BAD,
             RowKind::MarkedSource | RowKind::Duty => BOLD,
