@@ -40,9 +40,10 @@ impl Series {
         Some([*percentile(&amounts, 50)?, *amounts.last()?])
     }
 
-    /// Returns the largest group of a resource. Of several, that is the one with the lowest seed.
+    /// Returns the largest group of a resource. If several are equally large, returns the one with the lowest seed.
     #[must_use]
     pub fn largest_group(&self, resource: Resource) -> Option<LargestGroup<'_>> {
+        // The runs are sorted by seed, and `max_by_key` returns the last of equal items. So iterate backwards.
         let groups = self.censuses().rev();
         let groups =
             groups.filter_map(|(seed, _, census)| Some(LargestGroup { origin: census.origin(resource)?, seed }));

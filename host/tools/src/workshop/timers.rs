@@ -10,6 +10,10 @@
 //! it sets a flag                    230 ms    410 ms    410 ms
 //! it does neither                   230 ms    230 ms    230 ms
 //! ```
+//!
+//! A restarted timer counts from the message, so the election moves with its arrival. It can even come sooner than
+//! without the message, because the restart draws a new random timeout. A flag makes the script sleep once more, so the
+//! election is a whole timeout later, whenever the message arrives.
 
 use super::mistake::{Mistake, Rule, WrongStep};
 use super::reaction::{Reaction, Situation};
@@ -59,7 +63,10 @@ pub(super) fn check_restart(
     };
 
     let has_no_effect = early == never && late == never;
-    // A new random number alone also changes the time. But that neither follows the message, nor adds a whole timeout.
+
+    // A script may draw a random number for the message without a restart, which also changes the time. So only two
+    // patterns prove a restart. Either the election moves with the message, by more than half of `delay`, as in the
+    // first row of the table above. Or it comes at least one shortest timeout later, as in the second row.
     let follows_message = late > early + delay / 2;
     let adds_timeout = early >= never + election_min;
 
@@ -84,6 +91,7 @@ pub(super) fn check_restart(
 
 /// Checks that the elections of a server without any peer come at different intervals.
 pub(super) fn check_random(transcript: &[Record], node: NodeId) -> Result<(), Mistake> {
+    // Every campaign has a term after 0, so this selects all campaigns of the node.
     let campaigns = transcript.iter().filter(|record| record.node == node && record.is_campaign_after(0));
     let moments = Vec::from_iter(campaigns.map(|record| record.moment));
     let intervals = Vec::from_iter(moments.array_windows().map(|[earlier, later]| later.at - earlier.at));
