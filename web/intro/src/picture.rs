@@ -33,9 +33,11 @@ pub struct Node {
 /// A write in the log of a node.
 #[derive(Clone, Debug, Serialize)]
 pub struct Entry {
-    /// `here` for the reader's current write, `replaced` for a copy of it that the leader's log replaces, or `other`
-    /// for any other write. Only `other` has a `word`.
+    /// The kind of write. `here` is the reader's current write. `replaced` is a stale copy of it from another term: the
+    /// write was sent again, and the newer entry will overwrite this one. `other` is an earlier write of the reader, or
+    /// that of the other client.
     write: &'static str,
+    /// The text to show for an `other` write. The other two kinds have none.
     #[serde(skip_serializing_if = "Option::is_none")]
     word: Option<String>,
     term: u64,
@@ -214,7 +216,8 @@ impl Picture {
     pub fn of<E: Engine<Turn>>(tale: &Tale<E>) -> Self {
         let names = if tale.clusters.len() == 2 { tale.chapter.names() } else { None };
         let name = |index: usize| {
-            // If the reader has decided a vote, the first cluster shows "no", and the second one "yes".
+            // In one chapter the reader decides a node's vote, and `tale.vote` is then `Some(true)` for "yes". Cluster
+            // 0 shows the outcome of "no", and cluster 1 that of "yes". Mark the one that the reader chose.
             let suffix = if tale.vote == Some(index == 1) { ", like you" } else { "" };
             names.map(|names| format!("{}{suffix}", names[index]))
         };

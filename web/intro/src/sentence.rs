@@ -3,6 +3,10 @@
 //! The write is a *word*, and each node that has it on its disk holds a *copy*. A caption has a fact and its meaning,
 //! such as "On 2 of 5." and "One more copy, and it can’t get lost." It follows from the state of the cluster alone.
 //! "In your hand" means that no node has the word.
+//!
+//! A cluster has one, two or five nodes. The texts and the bare numbers assume five, where 3 is a majority and 2 is one
+//! short of it. Only `of_few` handles the small clusters. Each function named `of_…` describes one kind of situation.
+//! The `receipt` is the state of the reader's request: not sent, sent, or answered with "done".
 
 use crate::cluster::{Cluster, Receipt};
 use raftbox_event::NodeId;
@@ -31,13 +35,17 @@ pub fn of<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
         return of_few(cluster);
     }
 
-    // No node has the write, or the nodes that have it no longer matter.
     let copies = cluster.copies();
     let leader = cluster.leader();
+
+    // The write is *lost* if the reader was told "done", but the newest leader lacks it. Any remaining copies will be
+    // overwritten.
     if cluster.is_lost() {
         let fact = if copies > 0 { format!("Only on {copies} of 5, and soon gone.") } else { "Gone.".into() };
         return say(fact, "And yet you were told “done”.");
     }
+
+    // No node has the write. `asked` has the node that got the reader's last attempt, and the time.
     if copies == 0 {
         return match (cluster.asked, leader) {
             (Some((to, _)), _) if cluster.is_on_its_way() => say(format!("On its way to S{to}, the leader."), ""),
@@ -46,6 +54,7 @@ pub fn of<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
         };
     }
 
+    // The write is *safe* once every later leader must have it.
     let on = format!("On {copies} of 5");
     if !cluster.is_safe {
         return match leader {
@@ -64,6 +73,8 @@ pub fn of<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
         };
     }
 
+    // The write is safe. If it has a bare majority and the reader has no answer yet, the caption stresses that this
+    // copy made it safe. If nodes are down, it adds that a new leader changes nothing.
     let down: Vec<NodeId> = cluster.nodes.iter().filter(|node| !node.is_up).map(|node| node.node).collect();
     if copies == 3 && cluster.receipt != Receipt::Done {
         let meaning = if down.is_empty() { "" } else { "Each new leader will have it." };
@@ -80,7 +91,7 @@ fn of_safe<E: Engine<Turn>>(cluster: &Cluster<E>, on: &str, copies: usize, down:
         return say(format!("{on}, but {running}."), "Nobody can change it until three run.");
     }
 
-    // The network is split.
+    // The network is split. `side` has the nodes on one side of the cut.
     if !cluster.side.is_empty() {
         let holders = || cluster.nodes.iter().filter(|node| cluster.has_word(node));
         let is_on_one_side = holders().any(|node| cluster.side.contains(&node.node));
@@ -99,6 +110,7 @@ fn of_safe<E: Engine<Turn>>(cluster: &Cluster<E>, on: &str, copies: usize, down:
         return say(describe_stuck_leader(cluster).unwrap_or(fact), meaning);
     }
 
+    // These nodes are down and lack the write. `computer` returns the state of the node with an ID.
     let lacking: Vec<NodeId> = down.iter().copied().filter(|node| !cluster.has_word(cluster.computer(*node))).collect();
     let meaning = match (lacking.len(), down.len()) {
         (1.., _) => format!("{} will get it later.", names(&lacking)),
@@ -110,7 +122,8 @@ fn of_safe<E: Engine<Turn>>(cluster: &Cluster<E>, on: &str, copies: usize, down:
     say(of_election(cluster).unwrap_or_else(|| format!("{on}.")), meaning)
 }
 
-/// Says that a cut-off leader has the other client's write and cannot commit it, if that is so.
+/// Says that a cut-off leader has the write of a second client and cannot commit it, if that is so. `scene.other` is
+/// the word of that client.
 fn describe_stuck_leader<E: Engine<Turn>>(cluster: &Cluster<E>) -> Option<String> {
     let holders = || cluster.nodes.iter().filter(|node| cluster.find_other_write(node).is_some());
     let copies = holders().count();
@@ -182,8 +195,11 @@ pub fn of_two<E: Engine<Turn>>(correct: &Cluster<E>, broken: &Cluster<E>) -> Sen
     } else if broken.is_lost() {
         say(format!("On the right it is {fate}."), "On the left you send it again.")
     } else if is_left_done {
+        // This text is for the chapter in which the reader decides a vote. Its two clusters differ only in that S3
+        // denies its vote to a candidate with an old log on the left, and grants it on the right.
         say(on, "Only one vote is different.")
     } else if broken.receipt == Receipt::Done {
+        // In another chapter, the broken leader answers before a majority has the write.
         say(on, "But the right side already says “done”.")
     } else if copies > 0 {
         say(on, "")
