@@ -1,7 +1,7 @@
 //! Writes a run in Chrome's Trace Event Format, the JSON that Perfetto and Chrome's viewer open.
 //!
-//! Each machine is a process. It has four threads, the *tracks*: for its messages, its disk, its faults and its other
-//! events. The field `ph` has the type of a record:
+//! Each machine is a process. It has four threads, which Perfetto shows as tracks: for its messages, its disk, its
+//! faults and its other events. The field `ph` has the type of a record:
 //!
 //! | `ph` | record |
 //! |---|---|

@@ -1,7 +1,7 @@
 //! Draws the account of a failure, its short explanation, as SVG for the browser and for files.
 //!
 //! The picture has a headline, a *lane* for each server, and further findings below. Time runs along the lanes: to the
-//! right if that fits, and otherwise down. So positions are given *along* the time axis and *across* the lanes.
+//! right if that fits, and otherwise down. So positions are given along the time axis and across the lanes.
 //!
 //! ```text
 //!                 S1 commits index 7                      the label of a step

@@ -1,7 +1,7 @@
 //! Chooses the columns for the logs in a figure, which has one row for each server.
 //!
 //! In short logs, each index has a column. In long logs, only the important indexes do, and each gap between them is
-//! *folded* into one column. The entries at the start that only register the sessions of clients are always folded.
+//! folded into one column. The entries at the start that only register the sessions of clients are always folded.
 //!
 //! ```text
 //! 40 entries; the logs differ from 31 on, and one of them ends at 35

@@ -1,8 +1,8 @@
 //! Shortens the *story*, the list of a run's important events, to its *outline*: the faults, their ends, and the
 //! changes of leaders and members.
 //!
-//! Each sentence of the story has a topic, and a *headline*, which is its main clause. The topic decides whether the
-//! sentence is in the outline, and in which words. The writer of a sentence can override that.
+//! Each sentence of the story has a topic, and its main clause as a headline. The topic decides whether the sentence is
+//! in the outline, and in which words. The writer of a sentence can override that.
 //!
 //! ```text
 //! story     ‖ S2 pauses: it does nothing, and keeps its memory

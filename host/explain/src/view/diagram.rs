@@ -127,7 +127,7 @@ fn thin_marks(marks: Vec<&Mark>, most: usize) -> (Vec<&Mark>, u64) {
     (kept, omitted_count)
 }
 
-/// Returns a line for each *fate* of a message, an arrival or a loss, from the time `from` on.
+/// Returns a line for each arrival or loss of a message, from the time `from` on.
 fn message_lines(message: &Message, from: Micros) -> Vec<Line> {
     let line = |ends, what| Line { message: message.name, sent: message.sent, ends, what };
     if message.fates.is_empty() {

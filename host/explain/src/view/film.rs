@@ -191,8 +191,8 @@ fn choose_captions(lines: &[FilmLine], pace: &Pace) -> Vec<Caption> {
     captions
 }
 
-/// Adds the *fillers*, the lines for quiet times, that fit between the captions. Each item of `fillers` has the
-/// alternative lines for one time. The choice among them rotates, so that the text varies.
+/// Fills the quiet times between the captions with the lines that fit there. Each item of `fillers` has the alternative
+/// lines for one time. The choice among them rotates, so that the text varies.
 fn fill_quiet_times(lines: &mut Vec<FilmLine>, captions: &mut Vec<Caption>, pace: &Pace, fillers: Vec<Vec<FilmLine>>) {
     let mut added = 0;
     for mut alternatives in fillers {

@@ -369,8 +369,8 @@ impl<'a> Layout<'a> {
 
     /// Returns the slot at which an arrow ends.
     ///
-    /// An *early reply* has left before the sync of its data. Its arrow ends right after the step that sends it, unless
-    /// a step handles it. Drawn at its arrival, it would seem to leave after the sync, which is the correct order.
+    /// If a reply has left before the sync of its data, its arrow ends right after the step that sends it, unless a
+    /// step handles it. Drawn at its arrival, it would seem to leave after the sync, which is the correct order.
     pub(super) fn tip(&self, arrow: &Arrow) -> Slot {
         let handles =
             |step: &PlacedStep<'_>| step.line.lane() == arrow.to && step.line.picture_event() == arrow.arrived;

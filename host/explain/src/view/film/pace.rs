@@ -7,7 +7,7 @@
 //! 3. Without a claim, a second of the run takes a third of a second.
 //! 4. A claim for a single moment, such as a crash, stops the run there.
 //!
-//! The result is a piecewise linear function. Its corners are called *knots*:
+//! The result is a piecewise linear function, which is stored as its corner points (knots):
 //!
 //! ```text
 //! claims   2 s for the part from 3 s to 3.01 s, and 1 s for the moment 6.01 s

@@ -28,7 +28,7 @@ pub(super) mod screen_time {
     /// A freeze when a majority has the entry.
     pub(crate) const MAJORITY: Micros = 1_200_000;
     /// An explanation in a quiet time.
-    pub(crate) const ASIDE: Micros = 2_800_000;
+    pub(crate) const TIP: Micros = 2_800_000;
     /// From the message that repairs a log to its confirmation.
     pub(crate) const REPAIR: Micros = 1_800_000;
     /// The flight of an important message.

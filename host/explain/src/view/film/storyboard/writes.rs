@@ -2,8 +2,7 @@
 //!
 //! A film is the replay of a run in the browser, and a line is a candidate for one of its captions. A busy run has too
 //! many writes to show. So the film shows the first ones, one after each election, those to a new key, and fewer and
-//! fewer others. In the pause before such a write, an *aside* suggests what the viewer could try, or explains the
-//! picture.
+//! fewer others. In the pause before such a write, a tip suggests what the viewer could try, or explains the picture.
 //!
 //! All lines of this file are *calm*: they have the lowest priority, and fill times in which nothing else needs a
 //! caption. A line has a sentence (`text`), a second one with details (`more`), and a reason that the viewer can open
@@ -29,8 +28,8 @@ const NEW_KEY_GAP: Micros = 800_000;
 const FEW_REQUESTS: usize = 12;
 /// A write that takes longer waits for something else, which the film shows instead.
 const WRITE_TIME_MAX: Micros = 60_000;
-/// The time before a write in which an aside is shown. The leader sends heartbeats meanwhile.
-const ASIDE_TIME: Micros = 60_000;
+/// The time before a write in which a tip is shown. The leader sends heartbeats meanwhile.
+const TIP_TIME: Micros = 60_000;
 
 /// The state that decides whether the next write is shown.
 #[derive(Default)]
@@ -70,17 +69,17 @@ impl Spacing {
     }
 }
 
-/// The asides that have not been shown.
-struct Asides {
+/// The tips that have not been shown.
+struct Tips {
     ideas: Peekable<IntoIter<FilmLine>>,
     /// The number of explanations so far.
     explanations: u32,
 }
 
 impl Writer<'_> {
-    /// Slows the film down for the writes that are shown, and adds their lines and the asides between them.
+    /// Slows the film down for the writes that are shown, and adds their lines and the tips between them.
     ///
-    /// `detail` goes from 0 to 100, and shortens the gaps between these writes. `ideas` are the suggestions for asides.
+    /// `detail` goes from 0 to 100, and shortens the gaps between these writes. `ideas` are the suggestions for tips.
     pub(super) fn narrate_writes(&mut self, detail: u64, ideas: Vec<FilmLine>) {
         let tables = self.recording.tables();
         let election_times = Vec::from_iter(tables.beats.elections().map(|(won, _)| won.moment.at));
@@ -88,7 +87,7 @@ impl Writer<'_> {
         let shows_all = operations.len() <= FEW_REQUESTS;
 
         let mut spacing = Spacing::default();
-        let mut asides = Asides { ideas: ideas.into_iter().peekable(), explanations: 0 };
+        let mut tips = Tips { ideas: ideas.into_iter().peekable(), explanations: 0 };
         // The time at which all operations so far have ended. A slow one counts only for `WRITE_TIME_MAX`.
         let mut busy_until = 0;
         // The number of shown writes. Unlike `spacing.shown`, it never falls.
@@ -97,9 +96,9 @@ impl Writer<'_> {
             let start = operation.asked.at;
             let end = operation.ended.as_ref().map_or(Micros::MAX, |(ended, _)| ended.at);
 
-            // An aside can fill the time from `quiet_from` to `start`. That time is at most `ASIDE_TIME` long, and is
+            // A tip can fill the time from `quiet_from` to `start`. That time is at most `TIP_TIME` long, and is
             // empty if an earlier operation is still running.
-            let quiet_from = start.saturating_sub(ASIDE_TIME).max(busy_until).min(start);
+            let quiet_from = start.saturating_sub(TIP_TIME).max(busy_until).min(start);
             busy_until = busy_until.max(end.min(start + WRITE_TIME_MAX));
 
             // In a run with few requests, slow down for each one, also for reads and failed writes, which get no line
@@ -126,8 +125,8 @@ impl Writer<'_> {
             spacing.due = start + slow_motion_gap(FIRST_WRITE_GAP, spacing.shown, detail);
 
             // After an election, its own caption is still on the screen.
-            if start - quiet_from >= ASIDE_TIME / 2 && !shows_all && !follows_election {
-                self.add_aside(&mut asides, quiet_from, operation);
+            if start - quiet_from >= TIP_TIME / 2 && !shows_all && !follows_election {
+                self.add_tip(&mut tips, quiet_from, operation);
             }
 
             // With `shows_all`, this repeats the `slow_down` above. That is harmless, because slowdowns do not add up.
@@ -148,15 +147,15 @@ impl Writer<'_> {
     }
 
     /// Fills the quiet time before a write with an idea that is due, or else with the next explanation.
-    fn add_aside(&mut self, asides: &mut Asides, quiet_from: Micros, write: &Operation) {
-        let mut aside = asides.ideas.next_if(|idea| idea.moment.at <= quiet_from);
-        if aside.is_none() {
-            asides.explanations += 1;
-            aside = self.explanation(asides.explanations, write);
+    fn add_tip(&mut self, tips: &mut Tips, quiet_from: Micros, write: &Operation) {
+        let mut tip = tips.ideas.next_if(|idea| idea.moment.at <= quiet_from);
+        if tip.is_none() {
+            tips.explanations += 1;
+            tip = self.explanation(tips.explanations, write);
         }
-        if let (Some(aside), Some(event)) = (aside, self.recording.event_at(quiet_from)) {
-            self.slow_down(quiet_from, write.asked.at, screen_time::ASIDE);
-            self.calm.push(vec![aside.at(EventRef { event, at: quiet_from })]);
+        if let (Some(tip), Some(event)) = (tip, self.recording.event_at(quiet_from)) {
+            self.slow_down(quiet_from, write.asked.at, screen_time::TIP);
+            self.calm.push(vec![tip.at(EventRef { event, at: quiet_from })]);
         }
     }
 
