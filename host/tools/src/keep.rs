@@ -1,7 +1,7 @@
 //! Turns one failing run into a regression test that survives edits, for `raftbox keep`.
 //!
 //! A shrunk run fails only with its exact times, and any edit shifts those. So `keep` looks for conditions under which
-//! *many* seeds fail, and then takes enough seeds:
+//! many seeds fail, and then takes enough seeds:
 //!
 //! 1. The failing run suggests some *candidates*: situations of a cluster, or schedules of a test.
 //! 2. The candidates race on the same seeds, and the one that fails most often wins.

@@ -2,7 +2,7 @@
 //!
 //! A caller starts the threads with [`on_threads`], and then passes one list of trials after the other to
 //! [`Trials::run`]. The results arrive in the order of the list, so no search depends on the number of threads. A
-//! caller can stop at any result. The later trials are then *dropped*: those that wait never start, and the others can
+//! caller can stop at any result. The later trials are then dropped: those that wait never start, and the others can
 //! end early.
 
 use std::collections::VecDeque;

@@ -1,7 +1,7 @@
 //! Runs one seed of an experiment, for as long as its settings need.
 //!
 //! A scenario's key `for`, its duration, suits its usual settings. With longer timeouts, or just by chance, it can end
-//! during an outage that the cluster would survive. Such a run is *lengthened*: it gets a longer `for`, which ends soon
+//! during an outage that the cluster would survive. Such a run is lengthened: it gets a longer `for`, which ends soon
 //! after that outage.
 //!
 //! ```text

@@ -3,7 +3,7 @@
 //! This module names runs, and reads their earlier results. `search/ledger_writer.rs` writes the lines, and
 //! `compat/ledgers.rs` describes those of earlier releases.
 //!
-//! The *name of a run* identifies its *plan* (its scenario and other inputs) without the seed, and its *guests*, the
+//! The name of a run identifies its *plan* (its scenario and other inputs) without the seed, and its *guests*, the
 //! modules that the nodes run. Each line has that name, so one file can contain results of several scenarios and
 //! guests. To merge two files, append one to the other. An incomplete last line is ignored. If two lines have the same
 //! seed, the later one counts.

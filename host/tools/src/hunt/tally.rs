@@ -7,8 +7,8 @@
 //! The *scope* also knows which faults and checks the user has asked for, and so decides whether runs without a failure
 //! pass.
 //!
-//! A map of names is too slow to update for each event. So events go to a `Counter` with plain numbers, and a *flush*
-//! moves those into the maps.
+//! A map of names is too slow to update for each event. So events go to a `Counter` with plain numbers, which is later
+//! flushed into the maps.
 //!
 //! A *guest* is a Raft node that is written for raftbox, and a *program* is an ordinary server. A *note* is a guest's
 //! report of its state. A *property* here is an assertion in the user's own code, of a kind such as `always` or

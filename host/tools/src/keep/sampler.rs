@@ -1,6 +1,6 @@
 //! Runs the candidates of `raftbox keep` on several threads, to find the one that shows a bug most often.
 //!
-//! `keep` turns a failure into a regression test, a *file* that must fail now and pass after the fix. A *candidate* is
+//! `keep` turns a failure into a regression test, a file that must fail now and pass after the fix. A *candidate* is
 //! anything that gives a run for each seed, such as a scenario with certain faults. Its *situation* is the set of
 //! conditions that it should bring about. In a *race*, all candidates run the same seed in each round:
 //!
@@ -11,8 +11,8 @@
 //! 3       fails           fails     A wins with 3 failures
 //! ```
 //!
-//! The winner was also lucky, so a *measurement* on other seeds gives its real rate. The results arrive in order, so
-//! the number of threads changes no choice.
+//! The winner was also lucky, so a measurement on other seeds gives its real rate. The results arrive in order, so the
+//! number of threads changes no choice.
 
 use super::Rate;
 use super::witness::Witness;

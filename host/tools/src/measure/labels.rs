@@ -1,8 +1,9 @@
 //! Finds a place for the label of each curve in a plot.
 //!
 //! The plot is divided into rows. A label stands in one row, to the left or the right of its curve, and a short
-//! *tie* joins the two. The tie is horizontal, unless the curve is too flat to cross a row. Each label in turn takes
-//! its cheapest place. It avoids other labels first, then curves, and then long ties. All lengths are pixels.
+//! connector joins the two. That line is horizontal, unless the curve is too flat to cross a row. Each label in turn
+//! takes its cheapest place. It avoids other labels first, then curves, and then long connectors. All lengths are
+//! pixels.
 //!
 //! ```text
 //!       ╭──── ╭──
@@ -18,15 +19,15 @@ pub(super) const ROW_HEIGHT: u64 = 20;
 pub(super) const LETTER_WIDTH: u64 = 8;
 /// The free space at both ends of a text.
 pub(super) const PADDING: u64 = 4;
-const TIE_LENGTHS: [u64; 8] = [10, 20, 32, 48, 68, 92, 120, 160];
+const CONNECTOR_LENGTHS: [u64; 8] = [10, 20, 32, 48, 68, 92, 120, 160];
 
-// The costs of a place. Each pixel of its tie costs 1.
+// The costs of a place. Each pixel of its connector costs 1.
 const COST_OF_COVERING_A_LABEL: u64 = 10_000;
 const COST_OF_COVERING_A_CURVE: u64 = 1_000;
 const COST_OF_CROSSING_A_CURVE: u64 = 25;
-/// The cost for each curve that passes the start of the tie, because the label could mean that curve too.
+/// The cost for each curve that passes the start of the connector, because the label could mean that curve too.
 const COST_OF_AMBIGUITY: u64 = 150;
-/// Another curve causes that cost if it is closer than this to the start of the tie.
+/// Another curve causes that cost if it is closer than this to the start of the connector.
 const AMBIGUOUS_DISTANCE: u64 = 5;
 
 /// The area between the axes.
@@ -42,21 +43,21 @@ pub(super) struct Label {
     pub(super) text: String,
     /// The middle of its row.
     pub(super) y: u64,
-    /// The start of its tie, on the curve.
+    /// The start of its connector, on the curve.
     pub(super) curve_x: u64,
     pub(super) curve_y: u64,
-    /// The end of its tie, at the text.
+    /// The end of its connector, at the text.
     pub(super) text_x: u64,
     /// The extent of its text, with the padding.
     xs: Range<u64>,
 }
 
 impl Label {
-    fn tie(&self) -> Range<u64> {
+    fn connector(&self) -> Range<u64> {
         self.curve_x.min(self.text_x)..self.curve_x.max(self.text_x)
     }
 
-    fn extent_with_tie(&self) -> Range<u64> {
+    fn extent_with_connector(&self) -> Range<u64> {
         self.xs.start.min(self.curve_x)..self.xs.end.max(self.curve_x)
     }
 }
@@ -64,7 +65,8 @@ impl Label {
 /// Places a label for each curve that has points. A curve has its points as `[x, y]`, and rises from left to right.
 pub(super) fn place(names: &[&str], curves: &[Vec<[u64; 2]>], area: &Area) -> Vec<Label> {
     // With at most this many letters, a label fits on one side of any curve.
-    let letters_max = ((area.xs.end - area.xs.start) / 2).saturating_sub(TIE_LENGTHS[0] + 2 * PADDING) / LETTER_WIDTH;
+    let letters_max =
+        ((area.xs.end - area.xs.start) / 2).saturating_sub(CONNECTOR_LENGTHS[0] + 2 * PADDING) / LETTER_WIDTH;
 
     let mut labels: Vec<Label> = Vec::new();
     for (curve, name) in names.iter().enumerate() {
@@ -103,7 +105,7 @@ fn possible_places(curve: usize, text: &str, points: &[[u64; 2]], area: &Area) -
     let row_count = (area.ys.end - area.ys.start) / ROW_HEIGHT;
     let rows = (0..row_count).map(|row| area.ys.start + row * ROW_HEIGHT + ROW_HEIGHT / 2);
 
-    // Each anchor has the middle of a row, and the start of a tie.
+    // Each anchor has the middle of a row, and the start of a connector.
     let mut anchors = Vec::from_iter(rows.clone().filter_map(|y| Some((y, [x_at(points, y)?, y]))));
     if anchors.is_empty() {
         anchors.extend(rows.filter_map(|y| Some((y, *points.last()?))));
@@ -112,7 +114,7 @@ fn possible_places(curve: usize, text: &str, points: &[[u64; 2]], area: &Area) -
     let mut places = Vec::new();
     for (y, [curve_x, curve_y]) in anchors {
         let label = |text_x, xs| Label { curve, text: text.into(), y, curve_x, curve_y, text_x, xs };
-        for length in TIE_LENGTHS {
+        for length in CONNECTOR_LENGTHS {
             let right = curve_x + length;
             if right + width <= area.xs.end {
                 places.push(label(right, right..right + width));
@@ -127,20 +129,20 @@ fn possible_places(curve: usize, text: &str, points: &[[u64; 2]], area: &Area) -
 }
 
 fn cost_of(label: &Label, placed: &[Label], curves: &[Vec<[u64; 2]>]) -> u64 {
-    let tie = label.tie();
-    let mut cost = tie.end - tie.start + label.y.abs_diff(label.curve_y);
+    let connector = label.connector();
+    let mut cost = connector.end - connector.start + label.y.abs_diff(label.curve_y);
 
     for other in placed.iter().filter(|other| other.y == label.y) {
-        if overlap(&other.extent_with_tie(), &label.extent_with_tie()) {
+        if overlap(&other.extent_with_connector(), &label.extent_with_connector()) {
             cost += COST_OF_COVERING_A_LABEL;
         }
     }
 
     for (curve, points) in curves.iter().enumerate() {
-        let Some(passage) = passage_through_row(points, label.y) else { continue };
-        if overlap(&passage, &label.xs) {
+        let Some(curve_xs) = extent_in_row(points, label.y) else { continue };
+        if overlap(&curve_xs, &label.xs) {
             cost += COST_OF_COVERING_A_CURVE;
-        } else if curve != label.curve && overlap(&passage, &tie) {
+        } else if curve != label.curve && overlap(&curve_xs, &connector) {
             cost += COST_OF_CROSSING_A_CURVE;
         }
         let is_near = x_at(points, label.y).is_some_and(|x| x.abs_diff(label.curve_x) < AMBIGUOUS_DISTANCE);
@@ -162,7 +164,7 @@ fn x_at(points: &[[u64; 2]], y: u64) -> Option<u64> {
 }
 
 /// Returns the horizontal extent of a curve within the row whose middle is `y`.
-fn passage_through_row(points: &[[u64; 2]], y: u64) -> Option<Range<u64>> {
+fn extent_in_row(points: &[[u64; 2]], y: u64) -> Option<Range<u64>> {
     let [first_x, first_y] = *points.first()?;
     let [last_x, last_y] = *points.last()?;
     let top = y - ROW_HEIGHT / 2;

@@ -1,7 +1,7 @@
 //! Follows the events of one run, and measures it: its time without a leader, its latencies, and its recovery.
 //!
 //! Most numbers cover only the *fault window*, in which clients work and faults happen. At its end, raftbox repairs all
-//! faults. The *aftermath* then shows whether the cluster recovers.
+//! faults. The rest of the run shows whether the cluster recovers.
 //!
 //! Leaders and terms come from [`Facts`], which also answers a scenario's expectations, such as `elections = 2`. So
 //! "time without a leader" means the same in both. Every seed of a search has a meter, so it must be cheap. *Guests*,
@@ -42,12 +42,12 @@ pub struct Meter {
     highest_commit: u64,
     repairs: Repairs,
     /// The time after the fault window, once it has begun.
-    aftermath: Option<Aftermath>,
+    after_faults: Option<AfterFaults>,
 }
 
 /// The state of a run after its fault window.
 #[derive(Clone)]
-struct Aftermath {
+struct AfterFaults {
     /// A copy of the facts that follows the events while the cluster has no leader. `None` once it has one.
     facts_without_leader: Option<Facts>,
     last_retry_at: Option<Micros>,
@@ -80,18 +80,18 @@ impl Meter {
             highest_term: 0,
             highest_commit: 0,
             repairs: Repairs::default(),
-            aftermath: None,
+            after_faults: None,
         }
     }
 
     /// Processes the next event.
     #[inline]
     pub fn observe(&mut self, observed: &Observed<'_>) {
-        // raftbox begins its repair exactly at `window_end`, so an event at that time belongs to the aftermath.
+        // raftbox begins its repair exactly at `window_end`, so an event at that time is after the fault window.
         self.now = observed.at;
         self.repairs.observe(observed);
         if observed.at >= self.window_end {
-            return self.observe_aftermath(observed);
+            return self.observe_after_faults(observed);
         }
 
         let changes_facts = match observed.event {
@@ -132,18 +132,18 @@ impl Meter {
     }
 
     #[inline(never)]
-    fn observe_aftermath(&mut self, observed: &Observed<'_>) {
-        let aftermath = self.aftermath.get_or_insert_with(|| Aftermath {
+    fn observe_after_faults(&mut self, observed: &Observed<'_>) {
+        let after_faults = self.after_faults.get_or_insert_with(|| AfterFaults {
             facts_without_leader: (!self.facts.has_leader()).then(|| self.facts.clone()),
             last_retry_at: None,
         });
         if is_retry(observed) {
-            aftermath.last_retry_at = Some(observed.at);
+            after_faults.last_retry_at = Some(observed.at);
         }
-        if let Some(facts) = &mut aftermath.facts_without_leader {
+        if let Some(facts) = &mut after_faults.facts_without_leader {
             facts.observe(observed);
             if facts.has_leader() {
-                aftermath.facts_without_leader = None;
+                after_faults.facts_without_leader = None;
             }
         }
     }
@@ -206,7 +206,7 @@ impl Meter {
             measurement.messages = Some([self.messages, self.highest_commit]);
         }
 
-        let late_retry_at = self.aftermath.as_ref().and_then(|aftermath| aftermath.last_retry_at);
+        let late_retry_at = self.after_faults.as_ref().and_then(|after_faults| after_faults.last_retry_at);
         let (writes, answers) = match programs {
             Some(programs) => Writes::of_programs(programs, end),
             None => Writes::of_guests(checkers.recorder(), [self.last_retry_at, late_retry_at], end),
@@ -219,8 +219,8 @@ impl Meter {
     /// Adds the time from a repair to a success, and whether the cluster was down until the run ended.
     fn add_recovery(&mut self, answers: &Answers, measurement: &mut Measurement) {
         // A run that ends with its fault window, or by a violation within it, has had no chance to recover.
-        let aftermath = self.aftermath.as_ref().filter(|_| self.now > self.window_end);
-        if aftermath.is_some() && self.has_faults {
+        let after_faults = self.after_faults.as_ref().filter(|_| self.now > self.window_end);
+        if after_faults.is_some() && self.has_faults {
             self.repairs.add_end_of_faults(self.window_end);
         }
 
@@ -230,8 +230,8 @@ impl Meter {
             measurement.is_recovery_open = is_open;
         }
 
-        let Some(aftermath) = aftermath else { return };
-        let lacks_leader = measurement.ends_without_leader && aftermath.facts_without_leader.is_some();
+        let Some(after_faults) = after_faults else { return };
+        let lacks_leader = measurement.ends_without_leader && after_faults.facts_without_leader.is_some();
         let has_late_success = successes.last().is_some_and(|last| *last >= self.window_end);
         let has_tried = answers.last_vain_attempt >= Some(self.window_end);
         measurement.never_recovered = !has_late_success && (lacks_leader || has_tried);

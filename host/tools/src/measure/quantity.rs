@@ -1,7 +1,7 @@
 //! The quantities that each run gives, with their names and units.
 //!
-//! A *value* is a whole number: microseconds for a time, and thousandths for a count, whose mean has decimals. A
-//! time is *open* if the run ended before the outage that it measures, so it is only a lower limit.
+//! Each value is a whole number: microseconds for a time, and thousandths for a count, whose mean has decimals. A time
+//! is *open* if the run ended before the outage that it measures, so it is only a lower limit.
 
 use super::Measurement;
 use std::str::FromStr;

@@ -2,14 +2,14 @@
 //! at the end of a run. Writes count only within the *fault window*, in which clients work and faults happen.
 //!
 //! The last gap needs care. It is no outage if the clients have nothing more to write, or if it is an ordinary pause
-//! that the end of the run cuts off. So it counts only if a request has had *trouble* in it: it was repeated, has
-//! failed, or still waits at the end.
+//! that the end of the run cuts off. So it counts only if a request in it was repeated, has failed, or still waits at
+//! the end.
 //!
 //! ```text
-//! successes at     trouble at   end     longest gap
-//! 1 s, 2 s, 5 s    3 s          9 s     3 s
-//! 1 s, 2 s, 5 s    3 s, 6 s     9 s     4 s, and open
-//! 1 s, 2 s, 5 s    3 s, 6 s     7 s     3 s
+//! successes at     unsuccessful at   end     longest gap
+//! 1 s, 2 s, 5 s    3 s               9 s     3 s
+//! 1 s, 2 s, 5 s    3 s, 6 s          9 s     4 s, and open
+//! 1 s, 2 s, 5 s    3 s, 6 s          7 s     3 s
 //! ```
 
 use super::{Measurement, percentile};
@@ -25,7 +25,8 @@ pub(super) struct Writes {
     /// The times at which clients learned of a success.
     successes: Vec<Micros>,
     latencies: Vec<Micros>,
-    last_trouble_at: Option<Micros>,
+    /// The last time at which a request was repeated, failed, or still waited at the end.
+    last_unsuccessful_at: Option<Micros>,
     /// Whether any client has tried to write.
     has_attempt: bool,
     end: Micros,
@@ -68,7 +69,7 @@ impl Writes {
     /// which a client had to try again: within the fault window, and after it.
     pub(super) fn of_guests(recorder: &Recorder, retries: [Option<Micros>; 2], end: Micros) -> (Self, Answers) {
         let [last_retry_at, last_vain_attempt] = retries;
-        let mut writes = Self { last_trouble_at: last_retry_at, end, ..Self::default() };
+        let mut writes = Self { last_unsuccessful_at: last_retry_at, end, ..Self::default() };
         let mut all_answers = Answers { last_vain_attempt, ..Answers::default() };
         let operations = recorder.history().operations;
         for operation in &operations {
@@ -101,14 +102,14 @@ impl Writes {
             answers.add(operation, &time_of_line);
         }
 
-        // A compare-and-set also fails in a healthy cluster, so its failure is no sign of trouble.
+        // A compare-and-set also fails in a healthy cluster, so its failure is no sign of an outage.
         let failed = recorded.failed().iter().filter(|operation| !matches!(operation.call, Call::CompareAndSet(..)));
         for operation in failed {
             answers.add(operation, &time_of_line);
             let asked_at = time_of_line(operation.asked);
             if asked_at < end {
                 writes.has_attempt |= operation.call != Call::Get;
-                writes.last_trouble_at = writes.last_trouble_at.max(Some(asked_at));
+                writes.last_unsuccessful_at = writes.last_unsuccessful_at.max(Some(asked_at));
             }
         }
         (writes, answers)
@@ -123,13 +124,13 @@ impl Writes {
         self.has_attempt |= operation.call != Call::Get;
 
         let Some((position, answer)) = &operation.answered else {
-            self.last_trouble_at = self.last_trouble_at.max(Some(asked_at));
+            self.last_unsuccessful_at = self.last_unsuccessful_at.max(Some(asked_at));
             return;
         };
         let answered_at = time_of(*position);
         if answered_at >= self.end {
             // A client that waits for a read cannot write either.
-            self.last_trouble_at = Some(self.end);
+            self.last_unsuccessful_at = Some(self.end);
         } else if operation.call != Call::Get && *answer != Answer::Swapped(false) {
             self.successes.push(answered_at);
             self.latencies.push(answered_at.saturating_sub(asked_at));
@@ -153,7 +154,7 @@ impl Writes {
 
         let longest_gap = self.successes.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0);
         let last_gap = self.end - last_success;
-        let is_open = self.last_trouble_at > Some(last_success) && last_gap > longest_gap;
+        let is_open = self.last_unsuccessful_at > Some(last_success) && last_gap > longest_gap;
         measurement.write_gap = Some(if is_open { last_gap } else { longest_gap });
         measurement.ends_without_writes = is_open;
     }
@@ -163,9 +164,9 @@ impl Writes {
 mod tests {
     use super::*;
 
-    fn gap(successes: &[Micros], last_trouble_at: Option<Micros>, end: Micros) -> (Option<Micros>, bool) {
+    fn gap(successes: &[Micros], last_unsuccessful_at: Option<Micros>, end: Micros) -> (Option<Micros>, bool) {
         let writes =
-            Writes { successes: successes.to_vec(), last_trouble_at, has_attempt: true, end, ..Writes::default() };
+            Writes { successes: successes.to_vec(), last_unsuccessful_at, has_attempt: true, end, ..Writes::default() };
         let mut measurement = Measurement::default();
         writes.add_to(&mut measurement);
         (measurement.write_gap, measurement.ends_without_writes)

@@ -3,17 +3,17 @@
 //! The *scope* counts what a run has really tested, and `Tally::conclude` fills it. Only a live run has this part,
 //! because a replay has no scheduler.
 //!
-//! A seed *draws* its faults before the run, as a list of steps. The step that begins a fault is its *onset*. A step
-//! without an effect, such as the crash of a node that is down, is a [`Miss`]. A kind of fault counts its onsets that
-//! were no miss. If there are none, its [`Absence`] says whether other seeds can help:
+//! A seed draws its faults before the run, as a list of steps. A step without an effect, such as the crash of a node
+//! that is down, is a [`Miss`]. A kind of fault counts the steps that start such a fault and were no miss. If there are
+//! none, its [`Absence`] says whether other seeds can help:
 //!
 //! | absence | reason | example |
 //! |---|---|---|
-//! | `Certain` | the scenario has an *obstacle*, so no seed can have the fault | the run ends before faults begin |
+//! | `Certain` | the scenario prevents the fault in every seed | the run ends before faults begin |
 //! | `Missed` | the fault was drawn, and had no effect | no server printed the line that it waited for |
 //! | `Rare` | bad luck | this seed did not draw it |
 //!
-//! Each kind has a mean *interval* between its faults, the key `every`. The exception is `Sites`, which stands for the
+//! Each kind has a mean interval between its faults, the key `every`. The exception is `Sites`, which stands for the
 //! fault points in the nodes' own code. The *fault window* is the time in which faults happen.
 
 use super::{Absence, Counter, Item, Scope, Topic, switched_off};
@@ -121,10 +121,10 @@ impl Diagnosis {
     }
 
     /// Diagnoses a kind without an obstacle in one run. `why_idle` is the reason that the run itself gives.
-    fn from_run(kind: FaultKind, onsets: &[usize], why_idle: Option<&str>) -> Self {
+    fn from_run(kind: FaultKind, starts: &[usize], why_idle: Option<&str>) -> Self {
         let rare = |why: &str| Self::new(kind, Absence::Rare, why);
         let missed = |why: &str| Self::new(kind, Absence::Missed, why);
-        let is_drawn = !onsets.is_empty();
+        let is_drawn = !starts.is_empty();
 
         match (kind, why_idle) {
             (FaultKind::Sites, Some(why)) => rare(&format!("{why}; add one, or remove the fault")),
@@ -241,15 +241,15 @@ impl Scope {
 
     /// Adds an item for each printed line that can trigger the fault `after`. With one line, the fault's item is
     /// enough.
-    fn add_trigger_lines(&mut self, Plan { scenario, seed, .. }: &Plan, effective_onsets: &[usize]) {
+    fn add_trigger_lines(&mut self, Plan { scenario, seed, .. }: &Plan, effective_starts: &[usize]) {
         let Some(after) = scenario.faults.after.as_ref().filter(|after| after.lines.len() > 1) else { return };
 
-        // An onset is only an index. Drawing the seed's steps again shows the line that it has waited for.
+        // Only the index of each step is known. Drawing the seed's steps again shows the line that it has waited for.
         let steps = fault_schedule::draw(&mix(scenario, *seed), *seed);
         for line in &after.lines {
             let triggers =
                 Vec::from_iter((1..=scenario.nodes).filter_map(|node| fault_schedule::after_line(node, line)));
-            let count = effective_onsets.iter().filter(|onset| triggers.contains(&steps[**onset].when)).count() as u64;
+            let count = effective_starts.iter().filter(|start| triggers.contains(&steps[**start].when)).count() as u64;
             let why = format_args!(
                 "the fault `after` never followed the line {line:?}: no server printed it while the fault waited; \
                  check its text, or run more seeds"
@@ -263,7 +263,7 @@ impl Scope {
         let scenario = &plan.scenario;
         let drawn = fault_schedule::onsets(plan);
         let misses = misses_by_index(misses, Origin::Chance);
-        let had_effect = |onset: &usize| !misses.contains_key(onset);
+        let had_effect = |start: &usize| !misses.contains_key(start);
 
         let crashes_after_restart = drawn.repeated_crashes.iter().copied().filter(had_effect).count();
         self.add_repeats(crashes_after_restart, drawn.bursts);
@@ -275,10 +275,10 @@ impl Scope {
                 continue;
             }
 
-            let onsets = drawn.kinds.get(&kind).map(Vec::as_slice).unwrap_or_default();
-            let effective_onsets = Vec::from_iter(onsets.iter().copied().filter(had_effect));
+            let starts = drawn.kinds.get(&kind).map(Vec::as_slice).unwrap_or_default();
+            let effective_starts = Vec::from_iter(starts.iter().copied().filter(had_effect));
             if kind == FaultKind::After {
-                self.add_trigger_lines(plan, &effective_onsets);
+                self.add_trigger_lines(plan, &effective_starts);
             }
 
             // The events can show that a kind had nothing to hit, although its steps ran. A kind that waits for a call
@@ -286,17 +286,17 @@ impl Scope {
             let why_idle = counter.idle_kind(kind);
             let can_have_effect = why_idle.is_none() && why_harmless(scenario, kind).is_none();
             let count =
-                if can_have_effect { counter.calls_hit(kind).unwrap_or(effective_onsets.len() as u64) } else { 0 };
+                if can_have_effect { counter.calls_hit(kind).unwrap_or(effective_starts.len() as u64) } else { 0 };
 
             // The item uses the diagnosis only if its count is 0.
-            let why_missed = onsets.iter().find_map(|onset| misses.get(onset)).map(|miss| miss.why.as_str());
+            let why_missed = starts.iter().find_map(|start| misses.get(start)).map(|miss| miss.why.as_str());
             let is_lever = kind.has_trait(FaultTrait::Lever) && scenario.has_programs();
             let mut diagnosis = match find_obstacle(scenario, kind, interval) {
                 Some(obstacle) => Diagnosis::new(kind, Absence::Certain, &obstacle),
                 // A *lever* makes a server's Raft library do something, such as taking a snapshot. The library may lack
                 // it, and only the step's miss says so.
-                None if is_lever && effective_onsets.is_empty() => Diagnosis::from_run(kind, onsets, why_missed),
-                None => Diagnosis::from_run(kind, onsets, why_idle.or(why_missed)),
+                None if is_lever && effective_starts.is_empty() => Diagnosis::from_run(kind, starts, why_missed),
+                None => Diagnosis::from_run(kind, starts, why_idle.or(why_missed)),
             };
             let absence = if is_required { diagnosis.absence } else { Absence::Normal };
             self.add(Topic::Fault, kind.key(), Item::counted(count).if_absent(absence, &diagnosis.message));

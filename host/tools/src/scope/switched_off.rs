@@ -2,10 +2,11 @@
 //!
 //! Without this check, raftbox could blame a program for a fault that the user has ruled out. It has two parts. Before
 //! a search, [`check_scenario`] checks that the scenario has kept each switch of its file. After each run,
-//! [`check_run`] looks for the *signs* of those kinds in the counts of the events.
+//! [`check_run`] looks in the counts of the events for effects of those kinds.
 //!
-//! One sign can have several causes. For example, `upgrade` also crashes a server. So a crash is a bug only if `crash`
-//! and all of those other kinds are off. A *walk* is a run of random large steps, such as "S2 wins an election".
+//! One effect can have several causes. For example, `upgrade` also crashes a server. So a crash is a bug only if
+//! `crash` and all of those other kinds are off. A *walk* is a run of random large steps, such as "S2 wins an
+//! election".
 
 use super::counter::{Counter, Happening};
 use super::faults::enabled_kinds;
@@ -27,7 +28,7 @@ pub(super) fn check_scenario(scenario: &Scenario, file: OwnFile<'_>) {
 /// any fault.
 ///
 /// # Panics
-/// If the events have the sign of a kind that is off, and no kind that is on leaves the same sign.
+/// If the events show the effect of a kind that is off, and no kind that is on has the same effect.
 #[cfg_attr(target_family = "wasm", allow(dead_code, reason = "the page has no searches"))]
 pub(crate) fn check_run(plan: &Plan, counter: &Counter) {
     let scenario = &plan.scenario;
@@ -47,13 +48,13 @@ pub(crate) fn check_run(plan: &Plan, counter: &Counter) {
         |kind: FaultKind| faults.walk && (kind.has_trait(FaultTrait::Cut) || kind == FaultKind::Clock);
 
     for kind in FaultKind::ALL.iter().copied().filter(|kind| faults.is_off(*kind) && !is_used_by_walk(*kind)) {
-        let (has_happened, other_causes) = sign_of(kind, counter);
+        let (has_happened, other_causes) = effect_of(kind, counter);
         assert!(!has_happened || other_causes.iter().any(is_on), "`{}` is switched off, and has happened", kind.key());
     }
 }
 
-/// Returns whether the events have the sign of a kind, and the other kinds that leave the same sign.
-fn sign_of(kind: FaultKind, counter: &Counter) -> (bool, &'static [FaultKind]) {
+/// Returns whether the events show the effect of a kind, and the other kinds that have the same effect.
+fn effect_of(kind: FaultKind, counter: &Counter) -> (bool, &'static [FaultKind]) {
     use FaultKind as Kind;
 
     let has = |happening| counter.get(happening) > 0;

@@ -1,8 +1,8 @@
 //! Describes a *scope*, the record of what a search has really tested: the faults that happened, the properties that
 //! were judged, and the limits of a result.
 //!
-//! A full report has the *overview*, then the *exceptions*, which qualify a pass, and then the *gaps*, which were asked
-//! for and never happened. `brief` shortens the same lines for one screen.
+//! A full report has an overview, then the exceptions that qualify a pass, and then the *gaps*, which were asked for
+//! and never happened. `brief` shortens the same lines for one screen.
 //!
 //! ```text
 //! faults: crash 12, partition 7; never: pause                                      overview

@@ -2,7 +2,7 @@
 //!
 //! A ledger is a file with one line of JSON for each seed. A line names its *run*: the plan and the modules, without
 //! the seed. `hunt/ledger.rs` finds the seeds that passed under that name. This module then drops each pass that is
-//! *outdated*, because it had other checks, or because a file that the programs read has changed.
+//! outdated, because it had other checks, or because a file that the programs read has changed.
 //!
 //! To keep the lines short, a search writes its description and the hash of each file only once. They hold for all
 //! later lines of that search:

@@ -1,6 +1,6 @@
 //! Reduces a list until a failure needs each of its items. The shrinkers of clusters and of tests share this.
 //!
-//! It tries to remove *chunks* of neighbouring items, from the end of the list to its start. Each pass halves the size
+//! It tries to remove chunks of neighbouring items, from the end of the list to its start. Each pass halves the size
 //! of the chunks. One removal can make another one possible, so the pass over single items repeats until it removes
 //! nothing. Here the failure needs `c` and `f`:
 //!

@@ -1,4 +1,4 @@
-//! Turns the events of a run into a *transcript*: the list of the steps that the scripts have taken.
+//! Turns the events of a run into a transcript of the steps that the scripts have taken.
 //!
 //! Each [`Record`] is one step, such as "S2 sends its vote to S1", with the lines of the script that took it. The steps
 //! come from the interpreter's *notes*, its reports of a script's state. `reaction` and `timers` check the rules on a
