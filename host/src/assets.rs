@@ -8,7 +8,7 @@
 //!
 //! 1. An archive that the feature `full` embeds in the `raftbox` executable (the *command*). Its first use unpacks it
 //!    into the cache.
-//! 2. A *checkout* of raftbox's repository. The command builds them there, after a message, because this takes a while.
+//! 2. A checkout of raftbox's repository. The command builds them there, after a message, because this takes a while.
 //!
 //! | file | contents |
 //! |---|---|

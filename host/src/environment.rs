@@ -1,7 +1,7 @@
 //! The host on which raftbox runs: its terminal, its cache folder and its shell.
 //!
 //! The command and the library each create one [`Environment`], and pass it to everything that builds or prints. None
-//! of it affects a run. A *checkout* is a clone of raftbox's repository, in which the command can build its web page.
+//! of it affects a run. In a checkout of raftbox's repository, the command can build its web page.
 
 use crate::Error;
 use crate::progress::BuildProgress;

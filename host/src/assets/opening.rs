@@ -1,7 +1,7 @@
 //! Records the film that the web page plays while its engine loads: the first seconds of the run that it opens with.
 //!
 //! The engine then continues the same run at the time that the film has reached. A film slows down where something
-//! happens, so its *playing time* on the screen differs from the virtual time of the run.
+//! happens, so its playing time on the screen differs from the virtual time of the run.
 
 use crate::admissions::built_in;
 use anyhow::{Context as _, Error, Result};

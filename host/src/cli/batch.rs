@@ -3,7 +3,7 @@
 //! `raftbox test` first runs the kept files, and then the searches. Any other command is a batch of its own.
 //!
 //! A *kept file* is a regression test from `raftbox keep`. A *search* runs many seeds. All these commands write one
-//! JUnit report, in which each search is a *suite*.
+//! JUnit report, in which each search is a test suite.
 
 use super::results::last_failure::LastFailure;
 use crate::kept::KeptFile;

@@ -1,4 +1,4 @@
-//! Runs one seed of a cluster without any fault (a *calm* run), and notes what its servers do.
+//! Runs one seed of a cluster without any fault, and notes what its servers do.
 //!
 //! A first cluster file mostly fails for plain reasons, such as a wrong port. Faults would only hide those. So the
 //! command prints these observations as a checklist: who listens, who connects, who leads, and which requests succeed.

@@ -1,4 +1,4 @@
-//! Implements `--html`: writes a run or a lesson as one HTML *document*, which needs no server and no network.
+//! Implements `--html`: writes a run or a lesson as one HTML document, which needs no server and no network.
 //!
 //! The *page* is raftbox's web application, a folder of static files. A document embeds these files in a JSON object
 //! by their paths, each compressed with gzip and encoded as base64. Its inline script `whole.js` unpacks them, and

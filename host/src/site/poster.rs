@@ -1,4 +1,4 @@
-//! Draws the *poster* of a run that `--html` has saved: a static picture of its failure.
+//! Draws a static picture of the failure in a run that `--html` has saved, like the poster of a video.
 //!
 //! The poster needs no script, so the browser shows it at once. `whole.js` removes it when the real page has started.
 

@@ -6,7 +6,7 @@
 //!
 //! `go test` runs all tests in one process, which differs in two ways:
 //!
-//! - A test can need state that earlier tests leave behind. Such a *dependent* test runs again, together with them.
+//! - A test can need state that earlier tests leave behind. Such a dependent test runs again, together with them.
 //! - A test can disturb another one. So in some seeds, `Runner` also runs them all in one instance.
 //!
 //! A [`Run`] holds the output and the exit status of an instance. A [`Judge`] can observe an instance, and use these

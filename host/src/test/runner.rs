@@ -10,7 +10,7 @@
 //! - A *lab* is a student's Raft with the tests of a university course. A *watcher* checks its RPCs while it runs.
 //! - A [`Judge`] starts the instances, and can amend their failures. Only the judge of a lab amends any.
 //! - A [`Census`] counts the tests that ran, and lists those that did not. A seed without any test must not pass.
-//! - The *listener* in the [`Settings`] is an optional channel that receives the output while the program runs.
+//! - The listener in the [`Settings`] is an optional channel that receives the output while the program runs.
 
 use super::count::{self, GoCounter};
 use super::judge::{

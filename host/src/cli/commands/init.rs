@@ -1,7 +1,7 @@
 //! `init`: writes the first cluster file of a project, and reports what its servers do without faults.
 //!
-//! It replaces no file. So after the user has edited the file, a second call only repeats the report. A *marked line*
-//! is a line of a written file that has a question for the user.
+//! It replaces no file. So after the user has edited the file, a second call only repeats the report. In the files that
+//! it writes, it marks each line that has a question for the user.
 
 use crate::Error;
 use crate::cli::arguments::init::Args;

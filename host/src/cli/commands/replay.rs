@@ -7,7 +7,7 @@
 //! |---|---|---|
 //! | usually | the replay with the recorded code | yes |
 //! | `--current` | the same plan with the current code | no |
-//! | a run of an earlier release that *diverges*: it does not repeat | the recorded events | yes |
+//! | a run of an earlier release that diverges | the recorded events | yes |
 //!
 //! Each violation gets an *account*: the few events that led to it. Nodes are either *guests*, written for raftbox,
 //! or ordinary *programs*.

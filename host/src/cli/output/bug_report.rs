@@ -3,8 +3,8 @@
 //! The *account* of a failure lists the few events that led to it. `--report bug.md` gets all accounts, and each one
 //! gets an SVG picture beside that file.
 //!
-//! People add their own notes to a report, so raftbox must not overwrite a changed one. Therefore it *seals* each file:
-//! the last line has the hash of all other lines. Only a file that still has that hash is replaced.
+//! People add their own notes to a report, so raftbox must not overwrite a changed one. Therefore the last line of each
+//! file has the hash of all other lines. Only a file that still has that hash is replaced.
 
 use super::source_files::read_source;
 use crate::Error;
@@ -26,7 +26,7 @@ const FLAG: &str = "--report";
 const SUMMARY_VARIABLE: &str = "GITHUB_STEP_SUMMARY";
 
 /// The start of the last line of a report or a picture. The hash of all other lines follows.
-const SEAL: &str = "<!-- raftbox replaces this file only while it has the hash ";
+const HASH_LINE_START: &str = "<!-- raftbox replaces this file only while it has the hash ";
 
 /// Checks before the run whether the files can be written.
 pub(crate) fn check_files(flags: &BugReport) -> Result<(), Error> {
@@ -104,14 +104,14 @@ pub(crate) fn write_files<'a>(
     let mut text = String::new();
     for (account, number) in accounts.into_iter().zip(1..) {
         let picture = picture_file(file, number);
-        write_sealed(&picture, PICTURE_MARK, &account.picture(flags.width, false))?;
+        write_with_hash(&picture, PICTURE_MARK, &account.picture(flags.width, false))?;
         text += &account.markdown(Some(&picture.file_name().unwrap_or_default().to_string_lossy()));
         writeln!(out, "saved the picture of {} in {}", account.property, picture.display())?;
     }
     if text.is_empty() {
         return Ok(writeln!(out, "no failure has an account, so {} was not written", file.display())?);
     }
-    write_sealed(file, REPORT_MARK, &text)?;
+    write_with_hash(file, REPORT_MARK, &text)?;
     Ok(writeln!(out, "saved the report in {}", file.display())?)
 }
 
@@ -120,9 +120,9 @@ fn job_summary_file() -> Option<PathBuf> {
 }
 
 /// Writes a report or a picture. It checks the file again, because a search can take hours.
-fn write_sealed(file: &Path, mark: &str, text: &str) -> Result<(), Error> {
+fn write_with_hash(file: &Path, mark: &str, text: &str) -> Result<(), Error> {
     check_unchanged(file, mark)?;
-    files::write_new(FLAG, file, sealed(text).as_bytes()).map(drop)
+    files::write_new(FLAG, file, with_hash_line(text).as_bytes()).map(drop)
 }
 
 /// Checks that a file is new, or still has what raftbox wrote. Such a file begins with `mark`.
@@ -134,16 +134,16 @@ fn check_unchanged(file: &Path, mark: &str) -> Result<(), Error> {
     }
 
     let text = with_unix_line_ends(&files::read_text(file, "report")?);
-    if text.rsplit_once(SEAL).is_some_and(|(body, _)| sealed(body).trim_end() == text) {
+    if text.rsplit_once(HASH_LINE_START).is_some_and(|(body, _)| with_hash_line(body).trim_end() == text) {
         return Ok(());
     }
     let why = "this file was changed, or comes from an earlier release; remove it, or use another name";
     Err(wrong(format!("{FLAG} {}: {why}", file.display())))
 }
 
-fn sealed(text: &str) -> String {
+fn with_hash_line(text: &str) -> String {
     let text = with_unix_line_ends(text.trim_end());
-    format!("{text}\n\n{SEAL}{} -->\n", short_hash(text.as_bytes()))
+    format!("{text}\n\n{HASH_LINE_START}{} -->\n", short_hash(text.as_bytes()))
 }
 
 /// Git and editors convert line ends, which is no change of a report.

@@ -1,4 +1,4 @@
-//! Prints the report of `raftbox init` on a *calm run*: one seed of the user's servers without any faults.
+//! Prints the report of `raftbox init` on a calm run: one seed of the user's servers without any faults.
 //!
 //! The report shows whether a new cluster file works. Each line is a [`Finding`]: who listens where, who leads, and
 //! which requests succeed.

@@ -4,7 +4,7 @@
 //! a row for each quantity. For several, a first table has a row for each series, with the statistics of one chosen
 //! quantity. A second table has the medians of the other quantities.
 //!
-//! A *quantity* is one measured value of each run, such as its time without a leader.
+//! Each run has several measured quantities, such as its time without a leader.
 
 use super::paint::{BOLD, DOUBT, FAINT, format_thousands, print_marked};
 use crate::cli::arguments::measuring::Measuring;

@@ -1,7 +1,7 @@
 //! Prints a replayed run, and how it compares with its run file.
 //!
 //! The *digest* of a run is a hash of all its events. The *account* of a violation lists the few events that led to it.
-//! A *correction* is a bug fix in raftbox itself, which can make an old run replay differently.
+//! A bug fix in raftbox itself can make an old run replay differently, so the output names such a correction.
 
 use super::difference::{self, NO_DIFFERENCE};
 use super::json::Replayed;

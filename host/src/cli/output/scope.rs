@@ -2,7 +2,7 @@
 //!
 //! The *scope* of a run or a search counts each requested fault and check. A *gap* is one that did not happen as
 //! requested. Some gaps prevent a pass, and the others are warnings. An *excuse* is a reason why a failure does not
-//! count. The *conclusion* sums up the failures and the gaps in one word, such as "pass" or "no result".
+//! count. The conclusion sums up the failures and the gaps in one word, such as "pass" or "no result".
 
 use super::paint::{BAD, DOUBT, GOOD, print_marked};
 use super::screen::{Detail, Screen};

@@ -1,7 +1,7 @@
 //! Writes the files of one run: its run file, the history of its clients, its HTML page, and its trace for Perfetto.
 //!
-//! `run` writes them from the run that it has just printed. A search keeps no events, so it runs its *example*, one
-//! failing seed, again. A run file also contains the code of the nodes and the files that they read, so it replays on
+//! `run` writes them from the run that it has just printed. A search keeps no events, so it runs one failing seed
+//! again, as an example. A run file also contains the code of the nodes and the files that they read, so it replays on
 //! any machine.
 //!
 //! The *account* of a failure lists the few events that led to it. A [`Header`] has all that determines a run.

@@ -1,8 +1,8 @@
 //! Describes the parts of a *history*, the calls and replies of all clients, that `raftbox check` has judged or left
 //! out.
 //!
-//! Each key of a history has a *model*: the data type that its operations imply, such as a register or a set. A key is
-//! *tested* if at least one answer shows its value. The text has up to two lines:
+//! Each key of a history has a *model*: the data type that its operations imply, such as a register or a set. A key
+//! counts as tested if at least one answer shows its value. The text has up to two lines:
 //!
 //! ```text
 //! judged: 2 registers, 1 set
