@@ -1,4 +1,4 @@
-//! Writes the manual of the site: a page for each Markdown *document* of the repository, a list, and a search index.
+//! Writes the manual of the site: a page for each Markdown document of the repository, a list, and a search index.
 //!
 //! | file | purpose |
 //! |---|---|

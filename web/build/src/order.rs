@@ -12,7 +12,7 @@
 //! 3  pop<i8>
 //! ```
 //!
-//! Imported functions have the lowest indices, and keep them. The module's *own* functions count from 0 in this file.
+//! Imported functions have the lowest indices, and keep them. The module's own functions count from 0 in this file.
 
 use anyhow::{Context as _, Result};
 use std::collections::BTreeMap;

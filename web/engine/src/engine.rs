@@ -4,7 +4,7 @@
 //! that Rust cannot. A browser allows little more than a hundred memories, and frees them late. So each module has a
 //! pool of instances: a dropped node returns its instance, and the next node resets it in place.
 //!
-//! **A turn** is one call into a guest. The guest calls back through its *imports*, which are exports of the page's
+//! **A turn** is one call into a guest. The guest calls back through its imports, which are exports of the page's
 //! module, so no JavaScript runs in between. They reach the simulator (the *host*, a [`Turn`]) through [`CONTEXT`]:
 //!
 //! ```text

@@ -1,7 +1,7 @@
 //! Simulates one Raft cluster for the introduction to Raft, slowly enough for a person to follow each message.
 //!
 //! The *reader* of the page is client 1, and stores a *word* in the cluster. [`Cluster`] tracks which logs have that
-//! write. Some chapters have a second client, the *other* one.
+//! write. Some chapters also have another client.
 //!
 //! The nodes are real Raft nodes in a [`World`], which applies one input (a `Cause`) at a time. This file replaces
 //! the usual scheduler, and decides when each input happens: heartbeats come every 1.5 s, and messages take about a

@@ -1,7 +1,7 @@
 //! One frame of the introduction to Raft, as the JSON that the page's script draws.
 //!
 //! A [`Picture`] has one cluster, or a correct and a broken one side by side. The *reader* of the page is a client, and
-//! writes a word. Some chapters have an *other* client. The script depends on the names of all fields.
+//! writes a word. Some chapters also have another client. The script depends on the names of all fields.
 
 use crate::cluster::{Cluster, Flight, Kind, OTHER, Receipt};
 use crate::computer::Computer;

@@ -1,8 +1,8 @@
 //! Runs one chapter of the introduction to Raft, as a [`Tale`].
 //!
 //! The *reader* of the page writes a *word* to a cluster, and each node that stores it has a *copy*. Most chapters ask
-//! a *question*, such as "What if the leader crashes now?". Time can stop there until the reader presses a button.
-//! The *answer* is the outcome that the cluster then shows. Two chapters compare a correct cluster with a broken one.
+//! a question, such as "What if the leader crashes now?". Time can stop there until the reader presses a button.
+//! The answer is the outcome that the cluster then shows. Two chapters compare a correct cluster with a broken one.
 //!
 //! JavaScript calls [`Tale::frame`] and [`Tale::picture`] in each animation frame, and [`Tale::act`] for each click.
 

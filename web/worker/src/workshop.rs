@@ -1,6 +1,6 @@
 //! The JavaScript bindings for the *workshop*, the page on which users write a Raft node in JavaScript (a *script*).
 //!
-//! The user begins with a *skeleton*, and completes it in *stages*, each of which has runs that the script must pass.
+//! The user begins with a skeleton, and completes it in *stages*, each of which has runs that the script must pass.
 //! An *invitation* is a suggested edit of one line of a script. All results are JSON.
 //!
 //! Only [`script`] executes a script, and only web workers call it. The page itself calls this file and [`link`].

@@ -1,4 +1,4 @@
-//! Splits a document into the *passages* that the search can find. `manual-search.js` reads them.
+//! Splits a document into the passages that the search can find. `manual-search.js` reads them.
 //!
 //! A passage is the text below one heading, or one row of a table. A table of flags has up to a hundred rows, so a link
 //! to its heading would not lead the reader to the flag.

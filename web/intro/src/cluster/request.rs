@@ -1,6 +1,6 @@
 //! The two clients in the introduction to Raft.
 //!
-//! The *reader* of the page writes a word, and repeats that request until a leader answers "done". The *other* client
+//! The *reader* of the page writes a word, and repeats that request until a leader answers "done". The other client
 //! sends a single write, without repeating it. A write is recognised in the logs by the hash of its request.
 
 use super::{Cluster, Due, OTHER, READER, Receipt, SECOND};

@@ -1,4 +1,4 @@
-//! The three buttons below the cluster, which *offer* the actions that make sense at the shown moment.
+//! The three buttons below the cluster, which offer the actions that make sense at the shown moment.
 //!
 //! | slot | usually | after a fault |
 //! |---|---|---|

@@ -1,6 +1,6 @@
 //! The panel "Clients": the history of the clients' operations around the shown moment, as a chart and as a table.
 //!
-//! Each client has a *lane*. An operation is a *bar* from its request to its answer, and the first lane has the faults.
+//! Each client has a *lane*. An operation is a bar from its request to its answer, and the first lane has the faults.
 //! Horizontal positions are in thousandths of the *window*, the visible span of time.
 //!
 //! ```text

@@ -1,11 +1,11 @@
 //! The panel with the space-time diagram: each node has a vertical *lane*, and time runs downwards.
 //!
-//! A message is a line between two lanes, a notable event is a *mark* on its lane, and a fault is a shaded *band*.
+//! A message is a line between two lanes, a notable event is a *mark* on its lane, and a fault is a shaded band.
 //! [`Recording::diagram`](raftbox_explain::view::Recording::diagram) chooses these for the *window*, the visible span
 //! of time. [`Layout`] adds their positions, and [`Frame`] draws them as SVG.
 //!
-//! While the run is paused, bars beside the lanes show the causal *cone* of the current event. A solid bar covers the
-//! events that may have caused it, and a dashed bar those that it may cause.
+//! While the run is paused, bars beside the lanes show the causal past and future of the current event. A solid bar
+//! covers the events that may have caused it, and a dashed bar those that it may cause.
 
 mod message;
 mod shapes;
@@ -208,7 +208,7 @@ impl CurrentEvent {
         let (at, event) = recording.event(last)?;
         let cone = recording.cone(last)?;
 
-        // The cone's bounds are event numbers, and the bars need times.
+        // The bounds of the past and the future are event numbers, and the bars need times.
         let times = |bounds: &BTreeMap<Endpoint, u64>| {
             let time = |(lane, event): (&Endpoint, &u64)| Some((*lane, recording.event(*event)?.0));
             bounds.iter().filter_map(time).collect()
@@ -308,7 +308,7 @@ fn mark_view(page: Page, marked: LabelledMark, layout: &Layout) -> impl IntoView
 }
 
 /// Draws a ring around the current event, and the bars of its past and its future.
-fn cone_view(current: &CurrentEvent, layout: &Layout) -> impl IntoView + use<> {
+fn causality_view(current: &CurrentEvent, layout: &Layout) -> impl IntoView + use<> {
     let top = layout.scale.y(layout.window.from);
     let bottom = layout.scale.y(layout.window.to);
     let bar = |class: &'static str, lane: Endpoint, from: f64, to: f64| {
@@ -364,7 +364,7 @@ pub(crate) fn Diagram() -> impl IntoView {
         session::with(|session| Arc::new(Layout::of(session, run, window, clients, proportion))).unwrap_or_default()
     });
 
-    // During playback, the cone of each event would only flicker.
+    // During playback, the bars for each event would only flicker.
     let current = Memo::new(move |_| {
         page.run.track();
         page.is_complete.track();
@@ -440,7 +440,7 @@ fn Frame(layout: Memo<Arc<Layout>>, current: Memo<Option<CurrentEvent>>, proport
                 <g transform=scroll>
                     {times}
                     {move || { let layout = layout.get(); layout.bands.iter().map(|band| band_view(band, &layout)).collect_view() }}
-                    {move || current.get().map(|current| cone_view(&current, &layout.get()))}
+                    {move || current.get().map(|current| causality_view(&current, &layout.get()))}
                     {keyed(messages, |(basis, message)| (*basis, message.key()), move |(_, message)| {
                         message_view(page, message, &layout.get_untracked(), current)
                     })}

@@ -1,7 +1,7 @@
 //! Keeps the shown run in the page's URL, and opens the run that a URL names.
 //!
-//! So a reload, the back button and a copied URL all lead to the same moment of the same run. The *fragment*, the part
-//! after the `#`, is a list of parameters, as in `#scenario=split-vote&seed=7&at=1.250000`.
+//! So a reload, the back button and a copied URL all lead to the same moment of the same run. The URL's fragment is a
+//! list of parameters, as in `#scenario=split-vote&seed=7&at=1.250000`.
 //!
 //! | parameter | meaning |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! The state of a comparison: a second run, which the page shows *beside* the main one.
+//! The state of a comparison: a second run, which the page shows beside the main one.
 //!
 //! This file opens that run, simulates it in the background, and finds the first event at which the two runs differ.
 //! Up to that event, the page shows both runs after the same number of events. Later their events no longer correspond,

@@ -4,7 +4,7 @@
 //! each slice schedules the next. A run goes through two phases:
 //!
 //! 1. It is *pending*: the old run stays on the screen until the new one has reached its [`Goal`].
-//! 2. It is shown, and the simulation continues up to the *horizon*. That is usually the end of the run.
+//! 2. It is shown, and the simulation continues up to its time horizon, which is usually the end of the run.
 //!
 //! Timers and downloads are never cancelled. Each remembers a counter, and does nothing if that has changed since.
 

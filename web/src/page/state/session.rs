@@ -1,6 +1,6 @@
 //! The runs that the page holds. A [`Session`] simulates one, records its events, and returns its state at any of them.
 //!
-//! There are up to three sessions: the *shown* one, a *pending* one that will replace it, and one *beside* it for
+//! There are up to three sessions: the shown one, a *pending* one that will replace it, and one beside it for
 //! comparison. Components reach them through [`with`] and its siblings. No signal tracks such an access.
 //!
 //! An action of the user becomes a step of the *plan* (the scenario and the seed), and the run starts again from the

@@ -1,7 +1,7 @@
 //! Knows which guests the page has loaded, and creates the engine that runs them for a session.
 //!
-//! A *guest* is a Raft node as a WebAssembly module, and its SHA-256 identifies it. A scenario can *name* the guest of
-//! a node: a broken node, or the path of a module. All other nodes run the *default* guest, which is the user's or the
+//! A *guest* is a Raft node as a WebAssembly module, and its SHA-256 identifies it. A scenario can name the guest of
+//! a node: a broken node, or the path of a module. All other nodes run the default guest, which is the user's or the
 //! built-in one. JavaScript keeps the modules that the *gate* has checked and admitted; this file keeps only hashes.
 
 use crate::built_in::built_in;
