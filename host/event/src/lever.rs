@@ -4,7 +4,7 @@
 //! could, or it lets one goroutine or task wait, as a slow machine could. A lever has two events:
 //!
 //! 1. The scheduler *pulls* it, with [`Operation::Pulls`](crate::Operation::Pulls). The machine only stores it.
-//! 2. The tap finds it, for example at its next heartbeat. If the library *performs* it, the machine records a note.
+//! 2. The tap finds it, for example at its next heartbeat. If the library performs it, the machine records a note.
 //!
 //! So a lever without a note had no effect. For example, the server had nothing new for a snapshot.
 

@@ -1,6 +1,6 @@
 //! *Orders*: the reads and writes that a scenario tells raftbox's built-in client to send to a certain server.
 //!
-//! That client tests real servers as a store of *registers*, keys with one value each. It otherwise chooses its
+//! That client tests real servers as a store of registers, keys with one value each. It otherwise chooses its
 //! operations and servers itself. An order joins its history like any other operation, so the checker of
 //! linearizability judges it.
 

@@ -1,7 +1,7 @@
 //! Stores the encoded events of a run, computes their hash, and finds the first difference between two runs.
 //!
 //! The hash is the run's *digest*: XXH3-128 over its *identity*, the encoded settings of the run, and then every event.
-//! A *checkpoint* stores the digest after every 1,024 events, so that two runs are quick to compare and to bisect.
+//! A checkpoint stores the digest after every 1,024 events, so that two runs are quick to compare and to bisect.
 //!
 //! An event is a *cause*, an input, or an *effect*, a node's response. [`Keep`] chooses which ones stay in memory: all,
 //! only the causes (enough to replay the run), or none. Their bytes are in segments that clones share, so a run is
