@@ -1,6 +1,6 @@
 //! Labels each node with the build that it runs, for clusters that mix versions, as in a rolling upgrade.
 //!
-//! A *build* is one compiled version of a node. A node can change it when it restarts. Its *boots* count from 1.
+//! A node can change to another build when it restarts. Its boots count from 1.
 
 use raftbox_event::{Endpoint, NodeId, names, node_index};
 

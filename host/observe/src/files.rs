@@ -509,7 +509,7 @@ fn describe_path_loss(
     }
 }
 
-/// Describes the data that a file has lost, if any: its tail, and *holes*, which are lost ranges within its new size.
+/// Describes the data that a file has lost, if any: its tail, and holes within its new size.
 fn describe_data_loss(old: &Listed, new: &Listed, lost_ranges: &[(u32, Range<u64>)]) -> Option<String> {
     let Some(tail_len) = old.size.checked_sub(new.size) else {
         return Some(format!("has its earlier size again, {} bytes instead of {}", new.size, old.size));

@@ -13,13 +13,13 @@
 //! state of S2   role: leader, term: 12, leader: S2
 //! ```
 //!
-//! The rules of well-known servers are built in. The user's *cluster file* can add *custom* rules, which are tried
-//! first. Rules see a line without its colours. They see a line of JSON or logfmt also as `name=value name=value`.
+//! The rules of well-known servers are built in. The user's *cluster file* can add custom rules, which are tried first.
+//! Rules see a line without its colours. They see a line of JSON or logfmt also as `name=value name=value`.
 //!
 //! A server can also report [facts](crate::facts), which have a fixed format and need no rule. A *tap*, which raftbox
 //! builds into a Raft library, does that. If the facts of a server have its roles, they take the place of its lines.
 //!
-//! A server can run several Raft *groups*, such as one for each shard, and has a separate state in each.
+//! A server can run several Raft groups, such as one for each shard, and has a separate state in each.
 //!
 //! | file | contents |
 //! |---|---|

@@ -13,7 +13,7 @@
 //! ```
 //!
 //! A *guest*, a Raft node written for raftbox, syncs all its files at once. A *program*, an ordinary server, syncs one
-//! file at a time, so its operations can settle out of order. A disk that *lies* reports success, and saves nothing.
+//! file at a time, so its operations can settle out of order. A disk that lies reports success, and saves nothing.
 //!
 //! The scheduler, the views of a run and the checkers keep an [`Unsynced`] for each node, and pass events to
 //! [`follow`]. This module sees only events. The simulated world has the real content of the disks, and

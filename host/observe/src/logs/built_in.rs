@@ -2,7 +2,7 @@
 //!
 //! raftbox infers the role and the term of a real server from the lines that it prints. A *rule* is a pattern for such
 //! a line, with its meaning. In a pattern, `*` stands for any text, and `{term}`, `{index}`, `{node}` and `{group}`
-//! capture a word. A server can run several Raft *groups*, so this file also finds the group that a line is about.
+//! capture a word. A server can run several Raft groups, so this file also finds the group that a line is about.
 
 use super::rule::{find, is_in_name};
 use super::{CANDIDATE, FOLLOWER, LEADER, Meaning};

@@ -14,7 +14,7 @@
 //! lags   S2 has 4; S3 has none, if it is among the servers that must report
 //! ```
 //!
-//! Each Raft *group* has its own indexes. The cluster file can put a server into a group, and a line can name one with
+//! Each Raft group has its own indexes. The cluster file can put a server into a group, and a line can name one with
 //! `{group}`. With both, the group's name is `configured/printed`. With neither, it is "".
 
 use super::rule::{Values, find_in_line};

@@ -1,7 +1,7 @@
 //! Matches a log rule against a line that a server has printed.
 //!
-//! A *rule* is a pattern that can occur anywhere in a line. `*` stands for any text, and a *placeholder* such as
-//! `{term}` captures a word. All other characters must match exactly.
+//! A *rule* is a pattern that can occur anywhere in a line. `*` stands for any text, and a placeholder such as `{term}`
+//! captures a word. All other characters must match exactly.
 //!
 //! ```text
 //! rule     cast MsgVote for {node} * at term {term}
