@@ -4,8 +4,8 @@
 //! Raft allows a node to be late, or to ignore a message. They explain a run that has failed or missed a goal. So
 //! [`Duties`] reads that run again, and costs nothing in a run that passes.
 //!
-//! An event *opens* a duty of a node, and the demanded step *closes* it, however late that comes. A crash closes all
-//! duties of its node. The explanation of a standstill is the oldest duty that is still open:
+//! An event opens a duty of a node, and the demanded step closes it, however late that comes. A crash closes all duties
+//! of its node. The explanation of a standstill is the oldest duty that is still open:
 //!
 //! ```text
 //! 0.16 s   S1 campaigns.              opens: S1 must ask S2 for its vote

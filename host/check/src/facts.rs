@@ -39,7 +39,7 @@ mod tests;
 mod twins;
 
 use crate::{Ruling, Status};
-pub(crate) use leaders::QuietTime;
+pub(crate) use leaders::StablePeriod;
 use machines::Machines;
 use raftbox_event::{EventNumber, NodeId, SERVERS_MAX, printable};
 use raftbox_observe::{EventRef, Observed, facts};
@@ -112,7 +112,7 @@ pub struct JudgedFacts {
     pub disabled_rules: Vec<(&'static str, String)>,
     /// The length of the longest log from before the run. No rule has judged an index up to there.
     pub old_entries: u64,
-    /// Whether each group had a leader in each quiet time.
+    /// Whether each group had a leader in each stable period.
     pub(crate) leader_rulings: Vec<Ruling>,
 }
 
@@ -145,12 +145,11 @@ impl RaftFacts {
     /// Judges the facts so far.
     #[must_use]
     pub fn judge(&self) -> JudgedFacts {
-        self.judge_with_quiet_times(&[])
+        self.judge_with_stable_periods(&[])
     }
 
-    /// Judges the facts so far, and demands a leader in each *quiet time*: one in which enough servers work and are
-    /// connected.
-    pub(crate) fn judge_with_quiet_times(&self, quiet_times: &[QuietTime]) -> JudgedFacts {
+    /// Judges the facts so far, and demands a leader in each period in which enough servers work and are connected.
+    pub(crate) fn judge_with_stable_periods(&self, stable_periods: &[StablePeriod]) -> JudgedFacts {
         let groups = match groups::split(self) {
             Ok(groups) => groups,
             Err(unreadable) => return JudgedFacts { rulings: vec![unreadable.ruling()], ..JudgedFacts::default() },
@@ -160,8 +159,8 @@ impl RaftFacts {
         for group in &groups {
             rulings::judge_group(&mut result, self, group);
             if group.is_judged_together() {
-                for quiet_time in quiet_times {
-                    result.leader_rulings.extend(leaders::judge(self, group, quiet_time));
+                for stable_period in stable_periods {
+                    result.leader_rulings.extend(leaders::judge(self, group, stable_period));
                 }
             }
         }

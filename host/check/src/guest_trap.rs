@@ -1,7 +1,7 @@
 //! No guest panics, uses a bad pointer or exceeds a limit. A crash that the scenario causes is no trap, and a
 //! deliberate halt is excused.
 //!
-//! A *guest* is a Raft node that runs as WebAssembly, and all these mistakes end it with a *trap*. A guest can also
+//! A *guest* is a Raft node that runs as WebAssembly, and all these mistakes end it with a trap. A guest can also
 //! *halt*: it stops on purpose, for example after a failed sync. The run lists each halt as an *excuse*, a failure that
 //! does not count. If the user has switched excuses off, a halt is a violation too.
 //!

@@ -22,7 +22,7 @@
 //!   items of that list begin with `Inconclusive without:`, `For servers:` or `Servers need:`.
 //! - The constants `NAME` and `CLAIM`.
 //! - A struct with the field `finding`, which keeps the first violation and counts the examined steps.
-//! - The method `observe`, which gets each step with the model *after* that step, and `status`, for the result.
+//! - The method `observe`, which gets each step with the model after that step, and `status`, for the result.
 //!
 //! A rule that reads a frequent transition must also be listed in [`Rules::observe`]. A rule also judges the facts of
 //! real servers, unless `GUEST_ONLY_RULES` in `facts/rulings.rs` lists it. A lab reports it only if `OF_JUDGE` in

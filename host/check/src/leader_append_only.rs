@@ -1,7 +1,7 @@
 //! A leader never overwrites or deletes entries of its log; it only appends new ones (Leader Append-Only; paper, 5.3).
 //!
 //! A leader that learns of a later term is a follower, and may then remove entries. Not every node reports its new role
-//! at once. So a removal only makes the node a *suspect*. It counts when the node goes on in the term that it led: when
+//! at once. So a removal only makes the node a suspect. It counts when the node goes on in the term that it led: when
 //! it appends or commits another entry.
 //!
 //! ```text

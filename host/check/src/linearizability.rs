@@ -9,7 +9,7 @@
 //! The verdict depends only on the clients' *history*: their requests and answers. It is reached at the end of the run.
 //! `history/linearizability.rs` searches for an order of the operations, and this file turns its result into a ruling.
 //!
-//! Each request and each answer has a *position* in the history. For a [`Recorder`], that is the number of its event.
+//! Each request and each answer has a position in the history. For a [`Recorder`], that is the number of its event.
 //!
 //! - Inconclusive without: an answer to a client that shows a value
 //! - Servers need: a history from the built-in client or your own

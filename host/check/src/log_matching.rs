@@ -1,6 +1,6 @@
 //! Logs that have an entry with the same index and term are identical up to that entry (Log Matching; paper, 5.3).
 //!
-//! The model keeps all logs in one tree. It notices a *conflict* when a new log ends with the index and the term of
+//! The model keeps all logs in one tree. It notices a conflict when a new log ends with the index and the term of
 //! another one. This rule reports that conflict. `3@2` means index 3 and term 2:
 //!
 //! ```text

@@ -1,7 +1,7 @@
 //! While nothing is broken, the commit index of a member that is behind advances at least once in 2 s (paper, 5.3). A
 //! snapshot can take longer, so receiving more than 16 KiB also counts as progress, for at most `settle`.
 //!
-//! The checker cuts the run into *windows* of 2 s, and compares the commit indexes at both ends of each. A fault, a new
+//! The checker cuts the run into windows of 2 s, and compares the commit indexes at both ends of each. A fault, a new
 //! leader or new members end a window early, and it is not judged then.
 //!
 //! ```text

@@ -211,11 +211,11 @@ impl Programs {
     }
 
     /// Sets the log rules for the progress of replicas. During the faults, a connected majority must answer within
-    /// `patience`, if that is given.
+    /// `time_limit`, if that is given.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_replicas(self, progress: Progress, patience: Option<Micros>) -> Self {
-        let majority = patience.map(|patience| Majority::new(patience, self.groups.server_groups.clone()));
+    pub fn with_replicas(self, progress: Progress, time_limit: Option<Micros>) -> Self {
+        let majority = time_limit.map(|time_limit| Majority::new(time_limit, self.groups.server_groups.clone()));
         Self { replicas: Replicas::new(progress), majority, ..self }
     }
 

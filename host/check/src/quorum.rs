@@ -1,6 +1,6 @@
 //! The members of a Raft group, and their quorums. The rules count votes and copies with this.
 //!
-//! A quorum is a majority of the voters. A *joint* configuration also has the outgoing voters, and needs a majority of
+//! A quorum is a majority of the voters. A joint configuration also has the outgoing voters, and needs a majority of
 //! each set (paper, 6). Learners are members, but never count.
 
 use raftbox_event::sorted::SharedSort as _;

@@ -1,8 +1,8 @@
 //! While nothing is broken, a leader stays (paper, 5.2). A script fails if two leaders in one such period lose their
 //! terms to timeouts that no delay explains. Other guests get a warning.
 //!
-//! A slow network or disk can depose a correct leader. So a timeout is *needless* only if the leader's last message
-//! has arrived, and the leader waits for no sync. Then only a timer can be wrong: the leader's or the follower's.
+//! A slow network or disk can depose a correct leader. So a timeout is needless only if the leader's last message has
+//! arrived, and the leader waits for no sync. Then only a timer can be wrong: the leader's or the follower's.
 //!
 //! A *guest* is a Raft node written for raftbox, and a *script* is a guest in JavaScript.
 //!

@@ -1,6 +1,6 @@
 //! All logs that the nodes of a Raft group have had in a run, as one tree. The model adds to it, and the rules read it.
 //!
-//! An entry of the tree is a log entry *with its whole past*: two logs share it if and only if they are equal up to it.
+//! An entry of the tree is a log entry with its whole past: two logs share it if and only if they are equal up to it.
 //! So the ID of its last entry stands for a log, and equal logs have equal IDs. `3@2` means index 3 and term 2:
 //!
 //! ```text

@@ -1,8 +1,8 @@
 //! Detects that a reused node ID has given a quorum back to an outdated configuration.
 //!
-//! A removed node may get an empty disk: a *wipe*. Raft stays safe as long as no quorum counts the new node in place of
-//! the old one. So the wipe alone breaks nothing. Raft's assumption that disks keep their data is broken when a node
-//! wins an election, commits an entry or confirms its leadership, and:
+//! The disk of a removed node may be wiped. Raft stays safe as long as no quorum counts the new node in place of the
+//! old one. So the wipe alone breaks nothing. Raft's assumption that disks keep their data is broken when a node wins
+//! an election, commits an entry or confirms its leadership, and:
 //!
 //! - its log lacks the configuration that was committed at the wipe,
 //! - it has a quorum with the wiped node, and none without it, and

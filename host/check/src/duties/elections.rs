@@ -1,6 +1,6 @@
 //! Follows the *duties* about timers, terms and votes: the steps that Raft demands of a node (paper, figure 2 and 5.2).
 //!
-//! An event *opens* a duty, and the demanded step *closes* it. One that stays open can explain why a run has failed:
+//! An event opens a duty, and the demanded step closes it. One that stays open can explain why a run has failed:
 //!
 //! ```text
 //! S1 becomes a candidate        opens `RequestVotes` for S1, once for each peer

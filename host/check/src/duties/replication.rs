@@ -1,6 +1,6 @@
 //! Follows the *duties* about entries and commits: the steps that Raft demands of a node (paper, figure 2 and 5.3).
 //!
-//! An event *opens* a duty, and the demanded step *closes* it. One that stays open can explain why a run has failed:
+//! An event opens a duty, and the demanded step closes it. One that stays open can explain why a run has failed:
 //!
 //! ```text
 //! S2 gets AppendEntries up to index 5 that match its log    opens `AnswerAppend`, and `AcceptEntries` up to 5

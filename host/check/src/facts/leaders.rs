@@ -1,4 +1,4 @@
-//! Judges whether each Raft group has a leader in a *quiet time*: one in which its servers work and are connected.
+//! Judges whether each Raft group has a leader while its servers work and are connected.
 //!
 //! The evidence is the *facts* of the group: the lines in which its nodes report their steps. No fact says that a
 //! program has stopped a group. So a group without a leader is wrong only if it shows that it still runs: one of its
@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A time in which some servers work, and can reach each other.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct QuietTime {
+pub(crate) struct StablePeriod {
     pub(crate) since: Micros,
     pub(crate) end: EventRef,
     pub(crate) servers: NodeSet,
@@ -30,7 +30,7 @@ pub(crate) struct QuietTime {
     pub(crate) is_final: bool,
 }
 
-/// A node that runs at the end of a quiet time.
+/// A node that runs at the end of a stable period.
 struct RunningNode<'a> {
     start: &'a FactStep<'a>,
     role: Option<Role>,
@@ -38,17 +38,17 @@ struct RunningNode<'a> {
     members: Configuration,
 }
 
-/// A group at the end of a quiet time.
+/// A group at the end of a stable period.
 struct GroupState<'a> {
     nodes: BTreeMap<&'a str, RunningNode<'a>>,
     last_election: Option<EventRef>,
 }
 
 impl<'a> GroupState<'a> {
-    fn at_end_of(quiet: &QuietTime, facts: &RaftFacts, group: &'a FactGroup<'a>) -> Self {
+    fn at_end_of(period: &StablePeriod, facts: &RaftFacts, group: &'a FactGroup<'a>) -> Self {
         let mut nodes = BTreeMap::new();
         let mut last_election = None;
-        for step in group.steps.iter().take_while(|step| step.moment <= quiet.end) {
+        for step in group.steps.iter().take_while(|step| step.moment <= period.end) {
             match (step.change, nodes.get_mut(step.life.id)) {
                 (Change::Start(_), _) => {
                     let node = RunningNode { start: step, role: None, term: 0, members: Configuration::default() };
@@ -70,8 +70,8 @@ impl<'a> GroupState<'a> {
 
         nodes.retain(|_, node| {
             let life = node.start.life;
-            quiet.servers.has(life.machine)
-                && facts.machines.history(life.machine).boots_until(quiet.end.number()) == life.boot
+            period.servers.has(life.machine)
+                && facts.machines.history(life.machine).boots_until(period.end.number()) == life.boot
         });
         Self { nodes, last_election }
     }
@@ -108,14 +108,14 @@ impl<'a> GroupState<'a> {
 }
 
 /// Returns the ruling on a group. It has none if it can have stopped, or if its facts do not show its leaders.
-pub(super) fn judge(facts: &RaftFacts, group: &FactGroup<'_>, quiet: &QuietTime) -> Option<Ruling> {
-    let state = GroupState::at_end_of(quiet, facts, group);
-    let is_election_due = quiet.is_final || state.last_election.is_some();
+pub(super) fn judge(facts: &RaftFacts, group: &FactGroup<'_>, period: &StablePeriod) -> Option<Ruling> {
+    let state = GroupState::at_end_of(period, facts, group);
+    let is_election_due = period.is_final || state.last_election.is_some();
 
-    let status = if state.has_led_since(quiet.since) {
+    let status = if state.has_led_since(period.since) {
         Status::Held
     } else if is_election_due && state.still_runs() && state.can_elect(group) {
-        status_without_leader(&state, group, quiet)
+        status_without_leader(&state, group, period)
     } else {
         return None;
     };
@@ -123,14 +123,14 @@ pub(super) fn judge(facts: &RaftFacts, group: &FactGroup<'_>, quiet: &QuietTime)
 }
 
 /// Returns the result for a group that could have a leader, and has none.
-fn status_without_leader(state: &GroupState<'_>, group: &FactGroup<'_>, quiet: &QuietTime) -> Status {
+fn status_without_leader(state: &GroupState<'_>, group: &FactGroup<'_>, period: &StablePeriod) -> Status {
     let of_group =
         if group.label.is_empty() { String::new() } else { format!(" the group {}", printable(&group.label)) };
 
     // A leader can have resigned, or a node can have started, shortly before the end.
-    let stable_since = quiet.since.max(last_start_or_step_down(group, quiet.end));
-    // Blame the group only if it has had at least the second half of a long quiet time for its election.
-    if !quiet.is_long || stable_since > quiet.since.midpoint(quiet.end.at) {
+    let stable_since = period.since.max(last_start_or_step_down(group, period.end));
+    // Blame the group only if it has had at least the second half of a long stable period for its election.
+    if !period.is_long || stable_since > period.since.midpoint(period.end.at) {
         let noun = if of_group.is_empty() { "leader" } else { "leader of" };
         return Status::Unobserved(Missing::Any(format!("{noun}{of_group} after the faults")));
     }
@@ -138,10 +138,10 @@ fn status_without_leader(state: &GroupState<'_>, group: &FactGroup<'_>, quiet: &
     let machines = BTreeSet::from_iter(state.nodes.values().map(|node| node.start.life.machine));
     let what = format!(
         "no server has led{of_group} for {}, although a majority works and is connected: {}",
-        seconds(quiet.end.at - stable_since),
+        seconds(period.end.at - stable_since),
         names(machines.iter().copied().map(Endpoint::Node))
     );
-    Breach::new(LIVENESS, quiet.end, what).kind(BreachKind::Standstill).involving(machines).into()
+    Breach::new(LIVENESS, period.end, what).kind(BreachKind::Standstill).involving(machines).into()
 }
 
 /// Returns the last time at which a node of a group has started, or has stopped leading.

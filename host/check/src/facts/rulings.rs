@@ -7,9 +7,9 @@
 //! that the facts support. Any other rule is listed as off, with the thing that would switch it on. A violation needs
 //! less support than a pass: a part of the run can prove it.
 //!
-//! Usually one judge sees all nodes of a group *together*. It cannot if two nodes may share an ID, or after an
+//! Usually one judge sees all nodes of a group together. It cannot if two nodes may share an ID, or after an
 //! *override*, in which a user replaces a node's state. Then each *life* of a node, from a start to its stop, is judged
-//! *alone*, by the rules that need no other node.
+//! alone, by the rules that need no other node.
 
 use super::groups::{FactGroup, NO_OVERRIDE};
 use super::{JudgedFacts, RaftFacts, clues, source, twins};

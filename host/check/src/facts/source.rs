@@ -5,12 +5,12 @@
 //! *transition*. `rulings` calls [`replay`], which translates one fact after the other. Where no note fits, it sends a
 //! transition itself, or corrects the model. Some rules decide only at the transition `TurnEnded`.
 //!
-//! The model keeps all logs in one *tree*, where an [`EntryId`] stands for an entry and the log up to it. Its root is
-//! the *base*: the entries from before the run, which no rule judges. A *life* is the time of a node from one start on.
+//! The model keeps all logs in one tree, where an [`EntryId`] stands for an entry and the log up to it. Its root is the
+//! *base*: the entries from before the run, which no rule judges. A *life* is the time of a node from one start on.
 //!
-//! A sync of any file can have saved the data of a node, so raftbox knows only what is *not* durable. The judge
-//! therefore learns of durable data only when a node *promises* it: with a reply, or by counting its own copy.
-//! A restart must keep exactly that.
+//! A sync of any file can have saved the data of a node, so raftbox knows only what is not durable. The judge therefore
+//! learns of durable data only when a node promises it: with a reply, or by counting its own copy. A restart must keep
+//! exactly that.
 //!
 //! ```text
 //! event

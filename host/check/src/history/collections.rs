@@ -12,8 +12,8 @@
 //! | set, queue, long list | a register for each element |
 //!
 //! Registers of single elements cannot express a whole set or queue. So `growing` and `queue` decide, and the registers
-//! only show their result. A wrong answer (a *flaw*) becomes an impossible read of the element that it has wrong. Any
-//! other answer reads an element that it has right.
+//! only show their result. A wrong answer (an [`Anomaly`]) becomes an impossible read of the element that it has wrong.
+//! Any other answer reads an element that it has right.
 //!
 //! ```text
 //! a set, one operation at a time    the register     its operation
@@ -101,7 +101,7 @@ struct Output {
 }
 
 /// An answer that no order explains, as an impossible read of one element.
-struct Flaw {
+struct Anomaly {
     culprit: Pair,
     element: usize,
     /// The value of that read, such as "present twice". It is `None` if the answer lacks the element.
@@ -110,7 +110,7 @@ struct Flaw {
     witness: Option<Pair>,
 }
 
-impl Flaw {
+impl Anomaly {
     fn impossible(culprit: Pair, element: usize, state: impl Into<String>) -> Self {
         Self { culprit, element, state: Some(state.into()), witness: None }
     }
@@ -476,10 +476,10 @@ impl<'a> Collection<'a, '_> {
         Ok(())
     }
 
-    fn find_flaw(&self, model: Model, elements: &Elements) -> Result<Option<Flaw>, queue::Undecided> {
+    fn find_anomaly(&self, model: Model, elements: &Elements) -> Result<Option<Anomaly>, queue::Undecided> {
         if model != Model::Queue {
             let is_ordered = model == Model::List;
-            return Ok(growing::find_flaw(elements, is_ordered));
+            return Ok(growing::find_anomaly(elements, is_ordered));
         }
 
         // A dequeue with an unknown result can have taken one element, and such a drain all of them.
@@ -490,10 +490,10 @@ impl<'a> Collection<'a, '_> {
                 unknown_removals.push(queue::UnknownRemoval { requested: pair.asked, most_taken });
             }
         }
-        queue::find_flaw(elements, &unknown_removals)
+        queue::find_anomaly(elements, &unknown_removals)
     }
 
-    /// Rewrites a set, a list or a queue. An undecided queue is rewritten too, without a flaw.
+    /// Rewrites a set, a list or a queue. An undecided queue is rewritten too, without an anomaly.
     fn rewrite_elements(&mut self, model: Model, elements: &Elements) -> Result<(), queue::Undecided> {
         let is_list = model == Model::List;
         if is_list && elements.by_number.len() <= TEXT_ELEMENTS_MAX {
@@ -501,16 +501,16 @@ impl<'a> Collection<'a, '_> {
             return Ok(());
         }
 
-        // `growing` can miss a flaw among equal elements of a list. Only the checker's search can order those.
-        let flaw = self.find_flaw(model, elements);
-        if is_list && matches!(flaw, Ok(None)) && elements.by_number.iter().any(Element::is_repeated) {
+        // `growing` can miss an anomaly among equal elements of a list. Only the checker's search can order those.
+        let anomaly = self.find_anomaly(model, elements);
+        if is_list && matches!(anomaly, Ok(None)) && elements.by_number.iter().any(Element::is_repeated) {
             self.rewrite_as_text(elements);
             return Ok(());
         }
 
         self.rewrite_as_registers(model, elements);
-        if let Some(flaw) = flaw? {
-            self.show_flaw(model, elements, flaw);
+        if let Some(anomaly) = anomaly? {
+            self.show_anomaly(model, elements, anomaly);
         }
         Ok(())
     }
@@ -559,24 +559,24 @@ impl<'a> Collection<'a, '_> {
     }
 
     /// Turns the wrong answer into a read that the checker will reject.
-    fn show_flaw(&mut self, model: Model, elements: &Elements, flaw: Flaw) {
-        let element = &elements.by_number[flaw.element];
+    fn show_anomaly(&mut self, model: Model, elements: &Elements, anomaly: Anomaly) {
+        let element = &elements.by_number[anomaly.element];
 
         // Two dequeues of one element already contradict each other, and the explanation names both.
         let takers: Vec<Pair> = elements
             .outputs
             .iter()
-            .filter(|output| output.elements == [flaw.element])
+            .filter(|output| output.elements == [anomaly.element])
             .map(|output| output.pair)
             .collect();
-        if element.is_taken_by_swap(model) && takers.len() > 1 && takers.contains(&flaw.culprit) {
+        if element.is_taken_by_swap(model) && takers.len() > 1 && takers.contains(&anomaly.culprit) {
             return;
         }
 
-        if let Some(witness) = flaw.witness {
+        if let Some(witness) = anomaly.witness {
             self.replace_on_element(witness, &element.name, "read", present_value(model));
         }
-        self.replace_on_element(flaw.culprit, &element.name, "read", flaw.state.map_or(Form::Nil, Form::text));
+        self.replace_on_element(anomaly.culprit, &element.name, "read", anomaly.state.map_or(Form::Nil, Form::text));
     }
 }
 

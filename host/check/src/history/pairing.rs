@@ -156,7 +156,7 @@ fn number_named_processes(entries: &[Entry<'_>]) -> BTreeMap<String, u64> {
 }
 
 /// Some clients of Jepsen's counters answer an `:add` with its own argument, and others with the sum. If all answers
-/// *echo* their arguments, they are no sums, and become plain acknowledgements. The same holds for appends and lengths.
+/// echo their arguments, they are no sums, and become plain acknowledgements. The same holds for appends and lengths.
 pub(super) fn drop_echoes(operations: &mut [Operation], left_out: &mut LeftOut) {
     left_out.values += drop_if_all_echo(operations, |call| matches!(call, Call::Increment(_)));
     left_out.values += drop_if_all_echo(operations, |call| matches!(call, Call::Append(_)));

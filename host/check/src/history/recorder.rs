@@ -1,8 +1,8 @@
 //! Records the history of a run from the requests and answers of its clients, for the check of linearizability. It
 //! does not rely on anything that the nodes report about themselves.
 //!
-//! A client can send one operation several times. The operation begins with its first *attempt*, and ends with the
-//! first `Ok` to any of them. Its times in the history are the numbers of these events:
+//! A client can send one operation several times. The operation begins with its first attempt, and ends with the first
+//! `Ok` to any of them. Its times in the history are the numbers of these events:
 //!
 //! ```text
 //! event 10   attempt 0 goes to S1        the operation begins

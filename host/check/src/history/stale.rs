@@ -2,7 +2,7 @@
 //! rest.
 //!
 //! With that setting, a read may return no value, or any value whose write began before the read ended. But after the
-//! faults the clients *pause*, and then ask each server for each key. These *final reads* must be current.
+//! faults the clients pause, and then ask each server for each key. These *final reads* must be current.
 //!
 //! ```text
 //! put 1

@@ -45,7 +45,7 @@ pub(super) fn sort_if_needed(entries: &mut Vec<Entry<'_>>) -> Order {
 
 /// Sorts entries by their times. Operations that touch in time overlap, unless they belong to one process.
 ///
-/// So entries with equal times are sorted by a *rank*, which is even for a request and odd for an answer:
+/// So entries with equal times are sorted by a rank, which is even for a request and odd for an answer:
 ///
 /// ```text
 /// all at one time              rank

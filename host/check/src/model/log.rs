@@ -2,7 +2,7 @@
 //!
 //! `events.rs` calls one handler for each kind of note. A handler updates the node, and returns the transition for the
 //! rules. If the note contradicts earlier ones, the handler also returns an error. If the model cannot follow the node
-//! any more, its log becomes *unknown*, and its notes about entries are ignored until it recovers a known log.
+//! any more, its log becomes unknown, and its notes about entries are ignored until it recovers a known log.
 //!
 //! All logs are paths in one tree, so the ID of an entry also stands for the log up to it. A note names a whole log by
 //! its last index, its last term, and `log_hash`, a hash of all its entries. The *base* is a log from before the run,

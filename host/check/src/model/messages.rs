@@ -1,7 +1,7 @@
 //! How notes about votes and acknowledgements change the model.
 //!
-//! raftbox cannot decode the messages of a node, but the node may describe them in optional notes. A *sent* message
-//! becomes a transition, which the rules judge at once. A *received* one is only stored, so that the rules can later
+//! raftbox cannot decode the messages of a node, but the node may describe them in optional notes. A sent message
+//! becomes a transition, which the rules judge at once. A received one is only stored, so that the rules can later
 //! count the quorum of an election or a commit. Pre-votes bind no node, so they never count.
 
 use super::{Model, Transition};

@@ -1,7 +1,7 @@
 //! The changes of the model for real servers, which print their steps as *facts*. `facts/source.rs` calls them.
 //!
-//! Facts do not say when data becomes durable. But a node that sends a vote or an acknowledgement *promises* that it
-//! is. So only promised data counts as durable here, and a restart must keep that.
+//! Facts do not say when data becomes durable. But a node that sends a vote or an acknowledgement promises that it is.
+//! So only promised data counts as durable here, and a restart must keep that.
 //!
 //! For example, S2 appends the entries 1 to 5, acknowledges 3, and crashes. It must recover at least 3 entries. If it
 //! recovers all 5, still only 3 count as durable, and the next crash may lose the other two.

@@ -4,7 +4,7 @@
 //! for an *excuse*, which keeps a failure from counting. A *caveat* is weaker: the violation counts, and its message
 //! names the fault.
 //!
-//! A process *encounters* a fault when a call returns an error, or when it reads damaged data. That excuses it until it
+//! A process encounters a fault when a call returns an error, or when it reads damaged data. That excuses it until it
 //! has written and synced new data. A sync alone shows no recovery: a server that gives up often syncs while it closes
 //! its files, as etcd does.
 //!

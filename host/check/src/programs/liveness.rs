@@ -6,17 +6,17 @@
 
 use super::majority::Majority;
 use super::{LIVENESS, Programs};
-use crate::facts::QuietTime;
+use crate::facts::StablePeriod;
 use crate::{Ruling, Status};
 
 impl Programs {
-    /// Returns the times in which each Raft group must have a leader: a long one without a change before the end of the
-    /// faults, and the settle window.
-    pub(super) fn quiet_times(&self) -> Vec<QuietTime> {
-        let mut times = Vec::from_iter(self.majority.as_ref().and_then(Majority::quiet_time));
+    /// Returns the periods in which each Raft group must have a leader: a long one without a change before the end of
+    /// the faults, and the settle window.
+    pub(super) fn stable_periods(&self) -> Vec<StablePeriod> {
+        let mut periods = Vec::from_iter(self.majority.as_ref().and_then(Majority::stable_period));
         if let Some(window) = self.settle_window.as_ref().filter(|window| self.last_event.at > window.start) {
             let is_long = self.last_event.at >= window.end && self.exits.all_members_run(&self.members.roster);
-            times.push(QuietTime {
+            periods.push(StablePeriod {
                 since: window.start,
                 end: self.last_event,
                 servers: self.running_servers(),
@@ -24,7 +24,7 @@ impl Programs {
                 is_final: true,
             });
         }
-        times
+        periods
     }
 
     /// Each part of the recovery must be shown, so the worst result counts.

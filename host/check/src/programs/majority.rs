@@ -7,7 +7,7 @@
 //! first success.
 //!
 //! ```text
-//! three servers, with a patience of 10 s
+//! three servers, with a time limit of 10 s
 //!  1 s   an operation succeeds
 //!  2 s   the link between S1 and S2 is cut   the wait begins again
 //! 12 s   an operation fails                  allowed: only 10 s have passed
@@ -16,7 +16,7 @@
 
 use super::LIVENESS;
 use super::history::entry_type;
-use crate::facts::QuietTime;
+use crate::facts::StablePeriod;
 use crate::history::entry::EntryType;
 use crate::{Breach, BreachKind};
 use raftbox_event::units::seconds;
@@ -41,7 +41,7 @@ struct PossibleRoster {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Majority {
     /// The time in which a connected majority must answer.
-    patience: Micros,
+    time_limit: Micros,
     /// The Raft group of each server, from S1 on.
     server_groups: Vec<usize>,
     /// Whether each server that has started works.
@@ -60,8 +60,8 @@ pub(super) struct Majority {
 }
 
 impl Majority {
-    pub(super) fn new(patience: Micros, server_groups: Vec<usize>) -> Self {
-        Self { patience, server_groups, rosters: vec![PossibleRoster::default()], ..Self::default() }
+    pub(super) fn new(time_limit: Micros, server_groups: Vec<usize>) -> Self {
+        Self { time_limit, server_groups, rosters: vec![PossibleRoster::default()], ..Self::default() }
     }
 
     pub(super) fn breach(&self) -> Option<&Breach> {
@@ -69,8 +69,8 @@ impl Majority {
     }
 
     /// Returns the time since the last change, if a majority was connected for so long that it must have a leader.
-    pub(super) fn quiet_time(&self) -> Option<QuietTime> {
-        if self.last_event.at - self.last_change_at <= self.patience {
+    pub(super) fn stable_period(&self) -> Option<StablePeriod> {
+        if self.last_event.at - self.last_change_at <= self.time_limit {
             return None;
         }
         let majority = self.find_connected_majority()?;
@@ -79,7 +79,7 @@ impl Majority {
         let reaches_majority = |node: &NodeId| {
             majority.iter().any(|other| !self.cut_links.contains(&(Endpoint::Node(*node), Endpoint::Node(*other))))
         };
-        Some(QuietTime {
+        Some(StablePeriod {
             since: self.last_change_at,
             end: self.last_event,
             servers: self.servers_up().filter(reaches_majority).collect(),
@@ -165,7 +165,7 @@ impl Majority {
 
         let Some(last_success_at) = self.last_success_at else { return };
         let waited = now - last_success_at.max(self.last_change_at);
-        if waited > self.patience
+        if waited > self.time_limit
             && self.breach.is_none()
             && let Some(majority) = self.find_connected_majority()
         {
@@ -225,7 +225,7 @@ mod tests {
     use super::*;
     use raftbox_event::SERVERS_MAX;
 
-    /// Whether this run is a violation, with three servers and a patience of 10: an operation succeeds at time 1, the
+    /// Whether this run is a violation, with three servers and a time limit of 10: an operation succeeds at time 1, the
     /// links `cuts` go down at time 2, and the next operation ends at the time `at` with the type `result`.
     fn fails(cuts: &[(NodeId, NodeId)], at: Micros, result: &str) -> bool {
         let entries = ["ok", result].map(|kind| format!(r#"{{"process": 0, "type": "{kind}", "f": "read"}}"#));

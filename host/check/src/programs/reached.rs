@@ -1,8 +1,8 @@
 //! Counts what the output of programs shows: the operations of clients, changes of leader, and installed snapshots.
 //!
-//! No property depends on these counts. They tell the user which situations the runs have *reached*: a pass says
-//! nothing about snapshots if no server has installed one. `Programs` supplies the events, with what the log rules have
-//! found in them. A *fact* is a line with `@raft`, in which a node reports one of its steps.
+//! No property depends on these counts. They tell the user which situations the runs have reached: a pass says nothing
+//! about snapshots if no server has installed one. `Programs` supplies the events, with what the log rules have found
+//! in them. A *fact* is a line with `@raft`, in which a node reports one of its steps.
 
 use super::history::{entry_type, string_field};
 use crate::history::entry::EntryType;

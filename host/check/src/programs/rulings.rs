@@ -111,7 +111,7 @@ impl Programs {
     }
 
     pub(super) fn judged_facts(&self) -> &JudgedFacts {
-        self.judged_facts.get_or_init(|| self.facts.judge_with_quiet_times(&self.quiet_times()))
+        self.judged_facts.get_or_init(|| self.facts.judge_with_stable_periods(&self.stable_periods()))
     }
 
     /// The properties that a cluster of several servers lacks among its `rulings`, each with what switches it on.

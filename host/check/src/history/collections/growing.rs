@@ -9,13 +9,13 @@
 //! `add 1` has ended before `add 2` begins, and each read overlaps both
 //! read -> [1]       fine
 //! read -> [1 2]     fine
-//! read -> [2]       a flaw: 2 is present without the earlier 1
+//! read -> [2]       an anomaly: 2 is present without the earlier 1
 //! ```
 //!
-//! Elements have numbers, and a time is the index of an entry of the history. An [`Output`] is a read, and a [`Flaw`]
-//! names a wrong read with the element that it has wrong.
+//! Elements have numbers, and a time is the index of an entry of the history. An [`Output`] is a read, and an
+//! [`Anomaly`] names a wrong read with the element that it has wrong.
 
-use super::{Element, Elements, Flaw, NEVER, Output, PRESENT, Pair};
+use super::{Anomaly, Element, Elements, NEVER, Output, PRESENT, Pair};
 use raftbox_event::sorted::{Map, SharedSort as _};
 
 /// The time from which an element is certainly in the collection.
@@ -34,7 +34,7 @@ struct Newest {
 }
 
 /// Returns the first read that no order explains. `is_ordered` is true for a list.
-pub(super) fn find_flaw(elements: &Elements, is_ordered: bool) -> Option<Flaw> {
+pub(super) fn find_anomaly(elements: &Elements, is_ordered: bool) -> Option<Anomaly> {
     let mut checker = Checker::new(elements, is_ordered);
     elements.outputs.iter().find_map(|read| checker.check_read(read).err())
 }
@@ -71,7 +71,7 @@ impl<'a> Checker<'a> {
         Self { elements, is_ordered, presence, oldest_first, last_read_end, reads_by_size: Map::default() }
     }
 
-    fn check_read(&mut self, read: &'a Output) -> Result<(), Flaw> {
+    fn check_read(&mut self, read: &'a Output) -> Result<(), Anomaly> {
         let newest = self.check_returned_elements(read)?;
         self.check_missing_elements(read, newest)?;
         self.check_against_other_reads(read)?;
@@ -80,22 +80,22 @@ impl<'a> Checker<'a> {
     }
 
     /// Checks that each element of a read was added, is there once, and in a list at a possible position.
-    fn check_returned_elements(&mut self, read: &Output) -> Result<Newest, Flaw> {
+    fn check_returned_elements(&mut self, read: &Output) -> Result<Newest, Anomaly> {
         let mut newest = Newest { requested: 0, element: 0 };
         for &element in &read.elements {
             let details = &self.elements.by_number[element];
             let is_duplicate = !self.lacks(read, element);
             self.last_read_end[element] = read.ended;
             if is_duplicate && !(self.is_ordered && details.is_repeated()) {
-                return Err(Flaw::impossible(read.pair, element, "present twice"));
+                return Err(Anomaly::impossible(read.pair, element, "present twice"));
             }
 
             let requested = details.adds.first().map_or(NEVER, |add| add.requested);
             if requested > read.ended {
-                return Err(Flaw::impossible(read.pair, element, PRESENT));
+                return Err(Anomaly::impossible(read.pair, element, PRESENT));
             }
             if self.is_ordered && !is_duplicate && self.presence[element].since < newest.requested {
-                return Err(self.flaw(read, newest.element, "ahead of the earlier", element));
+                return Err(self.anomaly(read, newest.element, "ahead of the earlier", element));
             }
             if (requested, element) > (newest.requested, newest.element) {
                 newest = Newest { requested, element };
@@ -105,28 +105,28 @@ impl<'a> Checker<'a> {
     }
 
     /// Checks that a read has each element that was present before it, or before the addition of its newest element.
-    fn check_missing_elements(&self, read: &Output, newest: Newest) -> Result<(), Flaw> {
+    fn check_missing_elements(&self, read: &Output, newest: Newest) -> Result<(), Anomaly> {
         let Some(&missing) = self.oldest_first.iter().find(|element| self.lacks(read, **element)) else {
             return Ok(());
         };
         let Presence { since, witness } = self.presence[missing];
         if since < read.pair.asked {
-            return Err(Flaw { culprit: read.pair, element: missing, state: None, witness });
+            return Err(Anomaly { culprit: read.pair, element: missing, state: None, witness });
         }
         if since < newest.requested {
-            return Err(self.flaw(read, newest.element, "present without the earlier", missing));
+            return Err(self.anomaly(read, newest.element, "present without the earlier", missing));
         }
         Ok(())
     }
 
     /// Checks that a read contains the next smaller one, and is contained in the next larger one.
-    fn check_against_other_reads(&self, read: &Output) -> Result<(), Flaw> {
+    fn check_against_other_reads(&self, read: &Output) -> Result<(), Anomaly> {
         let size = read.elements.len();
         let smaller = self.reads_by_size.last_up_to(&size);
         let larger = self.reads_by_size.iter().rev().take_while(|(other_size, _)| **other_size > size).last();
         for (_, other_read) in [smaller, larger].into_iter().flatten() {
             if let Some((own, other)) = self.find_difference(read, other_read) {
-                return Err(self.flaw(read, own, "present where another read has", other));
+                return Err(self.anomaly(read, own, "present where another read has", other));
             }
         }
         Ok(())
@@ -150,8 +150,8 @@ impl<'a> Checker<'a> {
         self.last_read_end[element] != read.ended
     }
 
-    /// Returns the flaw that a read has `element` in a wrong relation to `other`.
-    fn flaw(&self, read: &Output, element: usize, relation: &str, other: usize) -> Flaw {
-        Flaw::impossible(read.pair, element, format!("{relation} {}", self.elements.by_number[other].name))
+    /// Returns the anomaly that a read has `element` in a wrong relation to `other`.
+    fn anomaly(&self, read: &Output, element: usize, relation: &str, other: usize) -> Anomaly {
+        Anomaly::impossible(read.pair, element, format!("{relation} {}", self.elements.by_number[other].name))
     }
 }

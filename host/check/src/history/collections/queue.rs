@@ -17,9 +17,9 @@
 //! both states.
 //!
 //! Elements have numbers, and a time is the index of an entry of the history. An [`Output`] is a dequeue or a drain
-//! with its answer. A [`Flaw`] names a wrong answer with the element that it has wrong.
+//! with its answer. An [`Anomaly`] names a wrong answer with the element that it has wrong.
 
-use super::{AdditionTimes, Elements, Flaw, NEVER, Output};
+use super::{AdditionTimes, Anomaly, Elements, NEVER, Output};
 use raftbox_event::sorted::SharedSort as _;
 use std::collections::BTreeMap;
 
@@ -142,8 +142,8 @@ impl State {
         alternative
     }
 
-    /// Applies an event. Returns a flaw if this state cannot explain it.
-    fn apply(&mut self, event: Event<'_>, elements: &Elements) -> Result<(), Flaw> {
+    /// Applies an event. Returns an anomaly if this state cannot explain it.
+    fn apply(&mut self, event: Event<'_>, elements: &Elements) -> Result<(), Anomaly> {
         match event {
             Event::UnknownRemovalStarts { most_taken } => {
                 self.spare_removals = self.spare_removals.saturating_add(most_taken);
@@ -163,7 +163,7 @@ impl State {
                 }
             }
             Event::DequeueEnds(output) if self.empty_by == Some(output.ended) => {
-                return Err(self.never_empty_flaw(output, elements));
+                return Err(self.never_empty_anomaly(output, elements));
             }
             Event::DequeueEnds(output) => {
                 // Each element that it has not taken yet comes from the queue, or else from a pending enqueue.
@@ -172,7 +172,7 @@ impl State {
                         && !self.queued.take(element, NEVER)
                         && !self.pending_enqueues.take(element, NEVER)
                     {
-                        return Err(Flaw::impossible(output.pair, element, "taken more often than queued"));
+                        return Err(Anomaly::impossible(output.pair, element, "taken more often than queued"));
                     }
                 }
             }
@@ -180,20 +180,23 @@ impl State {
         Ok(())
     }
 
-    /// Returns the flaw of an answer that needs an empty queue, although the queue was never empty during it.
-    fn never_empty_flaw(&self, output: &Output, elements: &Elements) -> Flaw {
+    /// Returns the anomaly of an answer that needs an empty queue, although the queue was never empty during it.
+    fn never_empty_anomaly(&self, output: &Output, elements: &Elements) -> Anomaly {
         let element = self.find_stuck_element(elements).or_else(|| self.queued.elements().next());
         let element = element.expect("an empty queue has no deadline");
         if elements.by_number[element].first_acknowledged() < output.pair.asked {
-            Flaw { culprit: output.pair, element, state: None, witness: None }
+            Anomaly { culprit: output.pair, element, state: None, witness: None }
         } else {
-            Flaw::impossible(output.pair, element, "gone, but the queue was never empty")
+            Anomaly::impossible(output.pair, element, "gone, but the queue was never empty")
         }
     }
 }
 
 /// Returns an answer that no order explains.
-pub(super) fn find_flaw(elements: &Elements, unknown_removals: &[UnknownRemoval]) -> Result<Option<Flaw>, Undecided> {
+pub(super) fn find_anomaly(
+    elements: &Elements,
+    unknown_removals: &[UnknownRemoval],
+) -> Result<Option<Anomaly>, Undecided> {
     let mut events = Vec::new();
     for &UnknownRemoval { requested, most_taken } in unknown_removals {
         events.push((requested, Event::UnknownRemovalStarts { most_taken }));
@@ -213,7 +216,11 @@ pub(super) fn find_flaw(elements: &Elements, unknown_removals: &[UnknownRemoval]
     run_pass(&events, elements, QUICK_STATES_MAX).or_else(|Undecided| run_pass(&events, elements, THOROUGH_STATES_MAX))
 }
 
-fn run_pass(events: &[(usize, Event<'_>)], elements: &Elements, states_max: usize) -> Result<Option<Flaw>, Undecided> {
+fn run_pass(
+    events: &[(usize, Event<'_>)],
+    elements: &Elements,
+    states_max: usize,
+) -> Result<Option<Anomaly>, Undecided> {
     let mut states = vec![State::default()];
     let mut has_dropped_states = false;
     for (_, event) in events {
@@ -228,14 +235,14 @@ fn run_pass(events: &[(usize, Event<'_>)], elements: &Elements, states_max: usiz
             }
         }
 
-        let mut last_flaw = None;
+        let mut last_anomaly = None;
         states.retain_mut(|state| {
-            let Err(flaw) = state.apply(*event, elements) else { return true };
-            last_flaw = Some(flaw);
+            let Err(anomaly) = state.apply(*event, elements) else { return true };
+            last_anomaly = Some(anomaly);
             false
         });
         if states.is_empty() {
-            return if has_dropped_states { Err(Undecided) } else { Ok(last_flaw) };
+            return if has_dropped_states { Err(Undecided) } else { Ok(last_anomaly) };
         }
     }
     Ok(None)

@@ -1,8 +1,8 @@
 //! Tracks which values of a key the remaining operations still need, so that the search can skip hopeless orders.
 //!
-//! The search for a sequential order *places* one operation after the other. The others are the *remaining* ones. A
-//! read or a compare-and-set *expects* a value. If the key can be appended to, its current value is useful as long as
-//! it is a prefix of an expected one. The expected values are sorted, so those with one prefix form a range:
+//! The search for a sequential order *places* one operation after the other. Each remaining read or compare-and-set
+//! expects a value. If the key can be appended to, its current value is useful as long as it is a prefix of an expected
+//! one. The expected values are sorted, so those with one prefix form a range:
 //!
 //! ```text
 //! index                   0        1     2      3      4

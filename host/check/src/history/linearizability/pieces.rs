@@ -13,7 +13,7 @@
 //! A checkpoint can be wrong: of two concurrent writes, only a later read shows which came last. So if a piece has no
 //! order, the search goes back to earlier checkpoints.
 //!
-//! To prove that an answer is impossible, it need not go back to the beginning. It suffices that a short *window* of
+//! To prove that an answer is impossible, it need not go back to the beginning. It suffices that a short window of
 //! operations before the answer has no order, whichever value the key had before them. All earlier answers have an
 //! order, so the impossible one is the first.
 

@@ -3,7 +3,7 @@
 //! The *culprit* is the operation with the first impossible answer. An *optional* operation is one that a sequential
 //! order may leave out.
 //!
-//! 1. The counterexample need not begin at the start of the history. So the search takes a *window* of the last
+//! 1. The counterexample need not begin at the start of the history. So the search takes a window of the last
 //!    operations, over a key with an unknown initial value. If the window has no order, neither has the history. The
 //!    window grows until it has no order. For a stale read after a million operations, a window of four is enough.
 //! 2. As many operations of the window as possible become optional, the oldest first (QuickXplain by Junker, 2004, with

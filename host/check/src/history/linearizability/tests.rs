@@ -1,8 +1,8 @@
 //! Compares the checker of linearizability with a brute-force search, which tries all orders of small random histories.
 //! The last tests check its cost and its limits.
 //!
-//! The checker searches a long history in *pieces* of some answers, one after the other. The *culprit* of a violation
-//! is the operation with the first impossible answer.
+//! The checker searches a long history in pieces of some answers, one after the other. The *culprit* of a violation is
+//! the operation with the first impossible answer.
 
 use super::*;
 use crate::history::{Call, Operation};

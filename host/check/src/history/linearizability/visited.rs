@@ -4,9 +4,9 @@
 //! to the same state: the same operations are done ([`DoneSet`]), with the same effect ([`Situation`]). After each
 //! step, the search asks [`VisitedStates`] whether its state is new.
 //!
-//! These states take much memory, so they are stored in a short form. The operations are numbered in the order of
-//! their requests, and are done in roughly that order. So their bitset begins with ones and ends with zeros, and only
-//! the *window* of words between those is stored:
+//! These states take much memory, so they are stored in a short form. The operations are numbered in the order of their
+//! requests, and are done in roughly that order. So their bitset begins with ones and ends with zeros, and only the
+//! window of words between those is stored:
 //!
 //! ```text
 //! Of 320 operations, 0 to 129 and 131 are done.
