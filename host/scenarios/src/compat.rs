@@ -6,9 +6,9 @@
 //! them with struct literals and match on all their variants, so a new field or variant would break their code. The
 //! JSON of these types also begins the digest of each run, so its form must stay too.
 //!
-//! But scenarios keep getting new keys and verbs. So each of these types has a *twin* with the same name:
+//! But scenarios keep getting new keys and verbs. So each of these types exists in two forms with the same name:
 //!
-//! | twin | example | can change | used by |
+//! | form | example | can change | used by |
 //! |---|---|---|---|
 //! | *open* | [`crate::Scenario`] | yes | the reader of TOML files, the scheduler, and all other code of raftbox |
 //! | *stored* | [`stored::Scenario`] | never | run files, links, digests, and users of the crate `raftbox` |
@@ -18,15 +18,15 @@
 //!                                   ◀──load───
 //! ```
 //!
-//! The conversion loses nothing. If the stored twin has no field for a key, the key travels as JSON in one of its maps.
+//! The conversion loses nothing. If the stored type has no field for a key, the key travels as JSON in one of its maps.
 //!
 //! To add a key, give the open type a field, and append its name to `later_keys` in `stored/convert.rs`. A new verb
-//! needs no change here. Some tables, such as [`Network`](crate::Network), have never changed and so have no twin. Copy
-//! such a table to [`stored`] before you add a key to it.
+//! needs no change here. Some tables, such as [`Network`](crate::Network), have never changed and so have only one
+//! form. Copy such a table to [`stored`] before you add a key to it.
 //!
 //! | module | content |
 //! |---|---|
-//! | [`stored`] | the stored twins, with `load` and `store` |
+//! | [`stored`] | the stored types, with `load` and `store` |
 //! | [`released`] | released functions and types that raftbox exports, but does not use itself |
 //! | [`kept_releases`] | the built-in scenarios and guests of each release |
 //! | [`lesson`] | lessons in the format of release 0.1.3 |

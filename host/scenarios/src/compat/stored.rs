@@ -1,7 +1,7 @@
 //! The released form of scenarios and plans. Run files, links and packs contain it, and `raftbox` exports it.
 //!
-//! These types never change. Each has an open twin with the same name, on which the rest of raftbox works, and the
-//! [parent module](super) explains why. `load` converts to the open type, and `store` converts back.
+//! These types never change. Each has an open counterpart with the same name, on which the rest of raftbox works, and
+//! the [parent module](super) explains why. `load` converts to the open type, and `store` converts back.
 //!
 //! | file | content |
 //! |---|---|

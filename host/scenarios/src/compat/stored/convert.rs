@@ -1,11 +1,11 @@
-//! Converts between the open types and their stored twins.
+//! Converts between the open types and their stored counterparts.
 //!
 //! raftbox works on the *open* types, such as [`Scenario`], which grow with each release. Run files, links and users of
 //! the library have the *stored* types, such as [`stored::Scenario`], which must never change. `store` converts from
 //! open to stored, and `load` converts back. In this file, a type without `stored::` is the open one.
 //!
-//! Both functions copy the fields that the twins share. A stored type keeps all newer data where no user's file can put
-//! anything:
+//! Both functions copy the fields that the two types share. A stored type keeps all newer data where no user's file can
+//! put anything:
 //!
 //! | newer data | where the stored type keeps it |
 //! |---|---|
@@ -82,8 +82,9 @@ fn added_keys(scenario: &mut Scenario) -> Vec<TableFields<'_>> {
     tables
 }
 
-/// Defines `store_common` and `load_common` for each pair of twins. They clone the listed fields, and give all others
-/// their defaults. The stored fields after `converted` cannot simply be cloned, so the caller fills them in.
+/// Defines `store_common` and `load_common` for each open type and its stored counterpart. They clone the listed
+/// fields, and give all others their defaults. The stored fields after `converted` cannot simply be cloned, so the
+/// caller fills them in.
 macro_rules! common_fields {
     ($($name:ident: $($field:ident)* $(; converted $($converted:ident)*)?),*) => {$(
         impl $name {
@@ -307,7 +308,7 @@ fn wrap_in_expect(act: Act) -> stored::Act {
     stored::Act::Expect(fact)
 }
 
-/// Defines `store` and `load` for actions. The listed variants exist in both twins, with the same fields.
+/// Defines `store` and `load` for actions. The listed variants exist in both types, with the same fields.
 macro_rules! common_variants {
     ($($variant:ident $fields:tt)*) => {
         impl Act {

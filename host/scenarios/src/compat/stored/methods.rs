@@ -1,6 +1,6 @@
 //! The methods that earlier releases exported on `Scenario`, `Plan` and others, so that users' code still compiles.
 //!
-//! The types here are the *stored* ones, which never change. raftbox itself works on their *open* twins, such as
+//! The types here are the *stored* ones, which never change. raftbox itself works on their *open* counterparts, such as
 //! [`crate::Scenario`]. Each method converts with `load`, calls the open method, and converts back with `store`.
 //!
 //! A *guest* is a Raft node written for raftbox. A *program* is an ordinary server or client, in Go or Rust.

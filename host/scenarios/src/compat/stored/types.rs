@@ -1,7 +1,7 @@
 //! The *stored* types: scenarios and plans as earlier releases exported them, and as run files contain them.
 //!
 //! Do not change their fields, or the order of these: users' code and the hashes of saved runs depend on both. Each has
-//! an *open* twin with the same name, such as [`crate::Scenario`], which can grow and describes the keys.
+//! an *open* counterpart with the same name, such as [`crate::Scenario`], which can grow and describes the keys.
 
 #![allow(missing_docs, reason = "the open types describe the keys, and the manual is generated from them")]
 
