@@ -2,7 +2,7 @@
 //!
 //! A *turn* is one call into a guest, for example to deliver a message. Meanwhile the guest calls its imports, which a
 //! [`Host`] serves. An [`Image`] is a copy of a guest's memory and globals between two turns. With images, a node is
-//! reset after a crash, and a whole run is copied (*forked*).
+//! reset after a crash, and a whole run is forked.
 //!
 //! [`Compiled`] holds the compiled modules, and threads may share it. A [`Wasmtime`] is one thread's engine for these
 //! modules, with a pool of instances. A dropped node returns its instance to the pool, and the next node reuses it,
@@ -439,7 +439,7 @@ impl<H: Host> Instance<H> {
     }
 }
 
-/// Runs `_initialize`, and returns the version of the interface (the *boundary*) that the guest was built for.
+/// Runs `_initialize`, and returns the version of the interface that the guest was built for.
 fn initialize<H>(
     instance: &wasmtime::Instance,
     store: &mut Store<State<H>>,

@@ -120,7 +120,7 @@ pub fn count(plan: &Plan) -> BTreeMap<&'static str, u64> {
     counts
 }
 
-/// For each random fault, the step that breaks something (its *onset*), as an index into the random steps.
+/// For each random fault, the step that breaks something, as an index into the random steps.
 #[derive(Debug, Default)]
 pub struct Onsets {
     /// The onsets of each kind of fault.
@@ -215,7 +215,7 @@ mod tests {
                 pauses.filter_map(|step| if let When::At(at) = step.when { Some(at.0 / 1_000_000) } else { None });
             Vec::from_iter(seconds)
         };
-        // A dense seed has two *lulls* without new faults: from 0/16 to 1/16, and from 7/16 to 10/16 of its 160 s.
+        // A dense seed has two lulls without new faults: from 0/16 to 1/16, and from 7/16 to 10/16 of its 160 s.
         let is_in_lull = |second: &u64| *second < 10 || (70..100).contains(second);
 
         let seed = (0..10).find(|seed| !starts(1, *seed).is_empty()).unwrap();

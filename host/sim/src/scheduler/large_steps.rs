@@ -231,19 +231,19 @@ impl LargeSteps {
         step_list: &mut StepList,
         context: &mut Context<'_>,
     ) -> Result<Directive, String> {
-        // The actor is the node that acts first, or 0 if the step names none.
-        let actor = large.target().map_or(0, |target| targets.resolve(target));
+        // The target is the node that acts first, or 0 if the step names none.
+        let target = large.target().map_or(0, |named| targets.resolve(named));
         let talk = large.talk().copied();
-        if talk.is_some() && actor != 0 && !context.nodes[actor].takes_turns() {
-            return Err(format!("S{actor} is not running"));
+        if talk.is_some() && target != 0 && !context.nodes[target].takes_turns() {
+            return Err(format!("S{target} is not running"));
         }
 
         // A step that names no participants involves all servers.
         let talk = talk.unwrap_or_default();
         let named = if let Large::Calm(healthy_nodes) = large { healthy_nodes } else { talk.among };
         let servers = NodeSet::first(context.nodes.server_count());
-        let participants = if named.is_empty() { servers } else { named | NodeSet::only(actor) };
-        let mut conversation = Conversation::new(step, actor, participants, talk);
+        let participants = if named.is_empty() { servers } else { named | NodeSet::only(target) };
+        let mut conversation = Conversation::new(step, target, participants, talk);
 
         self.begin_hold(context.timeline);
         self.rounds.history_mut().begin_step(step_list.number(step));
@@ -264,11 +264,11 @@ impl LargeSteps {
 
             // These steps have no rounds.
             Large::Reboot(_, kept) => {
-                recovery::reboot(actor, kept, step_list, context);
+                recovery::reboot(target, kept, step_list, context);
                 return Ok(Directive::Finish(step, Ok(())));
             }
             Large::Replace(_) => {
-                let result = recovery::replace(actor, &self.raft, &mut self.rounds, step_list, context);
+                let result = recovery::replace(target, &self.raft, &mut self.rounds, step_list, context);
                 return Ok(Directive::Finish(step, result));
             }
         };

@@ -5,7 +5,7 @@
 //! deliver, drop, delay, duplicate or alter a message. [`Overrides`] remembers these decisions until the items are due.
 //!
 //! A step names a message by its link and its number there, so the message need not be sent yet. Such a step is
-//! *postponed*: the scheduler performs it again when the message is sent.
+//! postponed: the scheduler performs it again when the message is sent.
 
 mod overrides;
 

@@ -3,10 +3,10 @@
 //! The order is time, then a hash of the item and the seed, then the item itself. So a seed shuffles the items of one
 //! time, favours no node, and gives the same order however the items were inserted.
 //!
-//! The queue removes items only at its front. The scheduler then checks whether the item still applies.
+//! The queue only ever removes its earliest item. The scheduler then checks whether the item still applies.
 //!
-//! Most items are due soon after they are pushed. They go into a short sorted list, the *front*. They never enter the
-//! heap, which has the faults and timeouts of the whole run. This example shows only the times of the items:
+//! Most items are due soon after they are pushed. They go into `front`, a short sorted list. They never enter the heap,
+//! which has the faults and timeouts of the whole run. This example shows only the times of the items:
 //!
 //! ```text
 //!            heap         front

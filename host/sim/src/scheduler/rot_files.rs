@@ -1,4 +1,4 @@
-//! Chooses the file of an ordinary server that random corruption (*rot*) hits, if the scenario sets `disk.rot`.
+//! Chooses the file of an ordinary server that random corruption hits, if the scenario sets `disk.rot`.
 //!
 //! That key has patterns of paths, but a disk knows its files only by number. So this part follows the events, to learn
 //! the path and the durable size of each file.

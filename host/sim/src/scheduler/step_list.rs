@@ -79,7 +79,7 @@ impl Targets {
     }
 }
 
-/// A step that waits for a time. The steps with the same author and time form a *batch*, and run in their order.
+/// A step that waits for a time. The steps with the same author and time run as one batch, in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct TimedStep {
     author: Origin,

@@ -2,8 +2,8 @@
 //!
 //! The parts of the scheduler put their decisions here, in one of two forms:
 //!
-//! - An [`Action`] is *ready*: the world gets it at the current time, after the actions that were ready before it.
-//! - An [`Item`] is *scheduled* for some time. The scheduler decides only at that time which action it becomes, if any.
+//! - An [`Action`] is ready: the world gets it at the current time, after the actions that were ready before it.
+//! - An [`Item`] is scheduled for some time. The scheduler decides only at that time which action it becomes, if any.
 //!
 //! A ready action has not happened yet. For example, a node counts as up until the scheduler observes its crash.
 

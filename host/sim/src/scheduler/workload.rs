@@ -1,10 +1,9 @@
 //! The simulated clients of Raft nodes: when they send requests, which nodes they ask, and how they handle replies.
 //!
-//! A client is one process with one session and at most one outstanding *operation* (Ongaro's thesis, 6.3). Each time
-//! that it sends the operation is an *attempt*. If no reply comes in time, it retries at another node. The operation
-//! returns at the first success of any attempt. It has *failed* only if every attempt was definitely refused. If the
-//! client gives up otherwise, or its session expires, the outcome is *unknown*. It then continues as a new process with
-//! a new session.
+//! A client is one process with one session and at most one outstanding operation (Ongaro's thesis, 6.3). If no reply
+//! comes in time, it retries the operation at another node. The operation returns at the first success of any attempt.
+//! It has failed only if every attempt was definitely refused. If the client gives up otherwise, or its session
+//! expires, the outcome is unknown. It then continues as a new process with a new session.
 //!
 //! The scheduler drives a client with items of the queue, and shows it the events that follow. Each method returns a
 //! *cause*, an input for the simulated world:
@@ -16,12 +15,12 @@
 //! Retry     retry     a request        observe_reply schedules the next Ask, or a Retry after a redirect
 //! ```
 //!
-//! A client follows a redirect at once. If a node names no leader, the client tries the next node in a *rotation* of
-//! its own. During a leadership transfer two nodes name each other. So from the third redirect in a row on, the client
-//! pauses.
+//! A client follows a redirect at once. If a node names no leader, the client tries the next node in its own
+//! round-robin order. During a leadership transfer two nodes name each other. So from the third redirect in a row on,
+//! the client pauses.
 //!
 //! Keys come in families, so that the final values show which operations took effect. `a…` keys are only appended to,
-//! `c…` keys are only incremented, and `r…` keys (*registers*) get all other operations. The last client is the
+//! `c…` keys are only incremented, and `r…` keys (registers) get all other operations. The last client is the
 //! *auditor*: after the faults have ended, it reads every key through the log.
 //!
 //! This module speaks the client protocol of `raftbox_abi`, as any client would; it knows nothing of Raft. A *step* is

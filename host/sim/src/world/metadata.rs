@@ -8,7 +8,7 @@
 //! A change of the metadata is durable at once, as it can be in a journaling file system. So it needs no event.
 //!
 //! The disk also records the damage of faults here. The file system can then report that a program has read damaged
-//! data, which can excuse the program's failure. A byte is *corrupted* if it is known to be wrong, and *in doubt* if it
+//! data, which can excuse the program's failure. A byte is corrupted if it is known to be wrong, and *in doubt* if it
 //! may be.
 
 use super::promises::Promises;

@@ -1,8 +1,8 @@
 //! One turn of one node: the [`Host`] that serves the node's imports and records its effects.
 //!
 //! A *turn* is one call into a node's WebAssembly module, its *guest*, for example to deliver a message. The guest has
-//! no clock, network or disk of its own. It calls functions of the host, its *imports*, and [`Turn`] implements them.
-//! Ordinary servers (*programs*) use the further methods in `program.rs`.
+//! no clock, network or disk of its own. It imports functions of the host, and [`Turn`] implements them. Ordinary
+//! servers (*programs*) use the further methods in `program.rs`.
 //!
 //! The world has a single `Turn`, which owns the state that all nodes share: the messages in flight, the [`Injector`]
 //! of faults, and the current *step*. A step is one input of the run (a *cause*) with the events that follow from it.

@@ -3,7 +3,7 @@
 //! The settings switch off each feature whose results can differ between processors. A module is [`Admitted`] once
 //! `raftbox_gate` has validated and rewritten it.
 //!
-//! The optional *watchdog* limits the real time of one call into a guest (a *turn*). It is a thread that advances
+//! The optional watchdog limits the real time of one call into a guest (a *turn*). It is a thread that advances
 //! wasmtime's epoch, and the guest traps when the epoch reaches its deadline.
 
 use crate::cache::module;

@@ -5,7 +5,7 @@
 //! input that the simulated world applies at once. Damage to a later write becomes an [`Injection`], which takes effect
 //! when the node writes. An error is the reason why the step does nothing, for its author.
 //!
-//! Random corruption (*rot*) only hits bytes whose loss the node can detect: a later record says that they were
+//! Random corruption (bit rot) only hits bytes whose loss the node can detect: a later record says that they were
 //! durable. No node can tell a damaged last record from a write that a crash tore. A step can still name such a byte.
 
 use super::Disks;

@@ -4,7 +4,7 @@
 //! the decision of a step is kept here, and is looked up when the item is due. A step names either a whole disk, or one
 //! sync, which need not have started yet.
 //!
-//! A sync that is due but cannot complete is *parked*. A disk completes its syncs in order, so later syncs are parked
+//! A sync that is due but cannot complete is parked. A disk completes its syncs in order, so later syncs are parked
 //! behind a stalled one:
 //!
 //! ```text

@@ -5,7 +5,7 @@
 //! why the step does nothing, for its author. For example, a disk completes its syncs in order, so a step that would
 //! break this order is rejected.
 //!
-//! Each started sync has an item in the scheduler's queue. If it stalls when that item is due, it is *parked* until a
+//! Each started sync has an item in the scheduler's queue. If it stalls when that item is due, it is parked until a
 //! step releases it.
 
 use super::Disks;

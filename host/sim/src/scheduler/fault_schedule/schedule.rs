@@ -1,8 +1,8 @@
 //! The list of random steps while it is drawn, and the tools that all kinds of faults share.
 //!
-//! A *fault* is a few steps: some that break something, and some that end the fault. The method for a kind passes a
-//! closure to [`Schedule::recur`], which calls it for each occurrence, with a time and a generator. The closure adds
-//! the steps. The *fault window* is the time in which random faults happen.
+//! Each fault consists of a few steps: some that break something, and some that end the fault. The method for a kind
+//! passes a closure to [`Schedule::recur`], which calls it for each occurrence, with a time and a generator. The
+//! closure adds the steps. The *fault window* is the time in which random faults happen.
 
 use super::bursts::Burst;
 use raftbox_event::draw::{Concern, Draw};
@@ -18,7 +18,7 @@ pub(super) const HALF: Ratio = Ratio { times: 1, of: 2 };
 /// turn follows one of this many first effects. Most turns have few.
 const EFFECTS_MAX: u64 = 4;
 
-/// A *dense* seed has several times the usual faults, and so it gets two *lulls* in which none begins. These are their
+/// A *dense* seed has several times the usual faults, and so it gets two lulls in which none begins. These are their
 /// times, in sixteenths of the fault window. The second is longer, because earlier faults still last.
 const LULLS: [Range<u64>; 2] = [0..1, 7..10];
 

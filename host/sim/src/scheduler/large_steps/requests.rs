@@ -2,7 +2,7 @@
 //!
 //! They are *large steps*: after the request, the nodes exchange messages in rounds until none is left. The scheduler
 //! calls [`ClientRequest::advance`] before each round. The step's [`Conversation`] says which nodes take part, and its
-//! `actor` gets the request.
+//! `target` gets the request.
 //!
 //! Two things can come before the request. If no client is free, one gives up its earlier request. And a client without
 //! a session opens one before it writes, in rounds of their own.
@@ -58,11 +58,11 @@ impl ClientRequest {
             self.sender = None;
             return Directive::Proceed;
         }
-        Directive::Finish(conversation.step, self.result(conversation.actor, raft))
+        Directive::Finish(conversation.step, self.result(conversation.target, raft))
     }
 
     fn send(&mut self, conversation: &mut Conversation, workload: &mut Workload, timeline: &mut Timeline) -> Directive {
-        match workload.send_directed(self.request, conversation.actor, timeline) {
+        match workload.send_directed(self.request, conversation.target, timeline) {
             Ok(Some(sender)) => {
                 self.sender = Some(sender);
                 self.is_accepted = None;

@@ -31,7 +31,7 @@ const ROUNDS_MAX: u32 = 256;
 pub(super) struct Conversation {
     pub(super) step: StepId,
     /// The node that acts first, or 0 if the step names none.
-    pub(super) actor: NodeId,
+    pub(super) target: NodeId,
     pub(super) participants: NodeSet,
     /// The most rounds that the step allows.
     limit: Option<u32>,
@@ -43,10 +43,10 @@ pub(super) struct Conversation {
 }
 
 impl Conversation {
-    pub(super) fn new(step: StepId, actor: NodeId, participants: NodeSet, talk: Talk) -> Self {
+    pub(super) fn new(step: StepId, target: NodeId, participants: NodeSet, talk: Talk) -> Self {
         Self {
             step,
-            actor,
+            target,
             participants,
             limit: talk.rounds,
             keeps_leftovers: talk.holds,
@@ -179,14 +179,14 @@ impl Rounds {
         self.prepare_departures(now, &|from, to| reachable.has(from) && reachable.has(to))
     }
 
-    /// Like [`next_round`](Self::next_round), but only messages from and to the actor arrive, and no limit applies.
+    /// Like [`next_round`](Self::next_round), but only messages from and to the target arrive, and no limit applies.
     pub(super) fn next_election_round(
         &mut self,
         conversation: &mut Conversation,
         raft: &RaftView,
         now: Micros,
     ) -> bool {
-        let candidate = conversation.actor;
+        let candidate = conversation.target;
         let reachable = conversation.reachable_nodes(raft);
         if self.holds_message_between_nodes() {
             conversation.total_rounds += 1;

@@ -1,15 +1,14 @@
 //! Performs the steps `lead` and `talk` of a scenario: one node times out, and then the nodes exchange messages.
 //!
-//! Both are *large steps*, during which no timer (*alarm*) rings by itself, and messages travel in rounds. The node
-//! that the step names is its *actor*. A *timeout* rings the alarms of a node until the node acts, so it also works for
-//! a Raft that wakes for each tick.
+//! Both are *large steps*, during which no timer (*alarm*) rings by itself, and messages travel in rounds. To make a
+//! node time out, the scheduler rings its alarms until it acts. That also works for a Raft that wakes for each tick.
 //!
-//! `talk` is one timeout. `lead` makes *attempts* until the actor has won, because voters can refuse a candidate until
-//! time has passed. Once the actor has caught up with their term, each attempt goes further:
+//! `talk` makes its target node time out once. `lead` tries again until the target has won, because voters can refuse a
+//! candidate until time has passed. Once the target has caught up with their term, each attempt goes further:
 //!
-//! 1. The actor times out.
+//! 1. The target times out.
 //! 2. It first waits until the alarms of the others are due. A voter that reads the clock then distrusts its leader.
-//! 3. The others time out first, and their messages are lost. Voters that count ticks need that. The actor then times
+//! 3. The others time out first, and their messages are lost. Voters that count ticks need that. The target then times
 //!    out twice, to pass their terms.
 //!
 //! ```text
@@ -53,7 +52,7 @@ pub(super) struct Timeouts {
     goal: Goal,
     /// The number of attempts that have begun.
     attempts: u32,
-    /// Those of them in which the actor was behind in its term.
+    /// Those of them in which the target was behind in its term.
     catch_up_attempts: u32,
     /// The nodes that time out in this attempt, the current one last. Only the messages of the final timeout arrive.
     pending_nodes: Vec<NodeId>,
@@ -88,7 +87,7 @@ impl Timeout {
     ) -> bool {
         // Normally the first reaction ends a timeout. There are three exceptions.
         let was_leader = self.role_before == Some(Role::Leader);
-        let must_step_down = was_leader && self.node != conversation.actor;
+        let must_step_down = was_leader && self.node != conversation.target;
         // A Raft in JavaScript (a script) can have a timer for each peer. For other nodes the first message ends the
         // timeout, because saved runs depend on that.
         let has_heartbeats_to_send =
@@ -147,19 +146,19 @@ impl Timeouts {
 
     /// Checks that another attempt makes sense. Even a node that must not win gets one, because a buggy node may.
     fn check_next_attempt(&self, conversation: &Conversation, raft: &RaftView, context: &Context<'_>) -> StepResult {
-        let actor = conversation.actor;
-        context.nodes.require_alarm(actor)?;
+        let target = conversation.target;
+        context.nodes.require_alarm(target)?;
 
         // `reason` ends the error message. *Notes* are the events in which a node reports its role.
-        let (attempts_max, reason) = match raft.election_obstacle(actor, conversation.participants, context.disks) {
-            _ if raft.node(actor).role.is_none() => (1, ", as far as its notes show"),
+        let (attempts_max, reason) = match raft.election_obstacle(target, conversation.participants, context.disks) {
+            _ if raft.node(target).role.is_none() => (1, ", as far as its notes show"),
             Some(Obstacle::NoVoter) => (1, ", because it is no voter"),
             Some(Obstacle::NoMajority) => (1, ", because no majority can answer"),
             Some(Obstacle::OutdatedLog) => (2, ", because the voters have newer logs"),
             None => (ATTEMPTS_MAX, ""),
         };
         if self.attempts >= attempts_max {
-            return Err(format!("S{actor} did not become leader{reason}"));
+            return Err(format!("S{target} did not become leader{reason}"));
         }
         Ok(())
     }
@@ -172,19 +171,19 @@ impl Timeouts {
         rounds: &mut Rounds,
         context: &mut Context<'_>,
     ) {
-        let actor = conversation.actor;
-        let others = (conversation.participants & raft.up()) - NodeSet::only(actor);
+        let target = conversation.target;
+        let others = (conversation.participants & raft.up()) - NodeSet::only(target);
         let refused_attempts = self.attempts - self.catch_up_attempts;
 
-        self.pending_nodes.push(actor);
-        if self.catch_up_attempts < CATCH_UP_ATTEMPTS_MAX && raft.is_behind_in_term(actor, others) {
+        self.pending_nodes.push(target);
+        if self.catch_up_attempts < CATCH_UP_ATTEMPTS_MAX && raft.is_behind_in_term(target, others) {
             self.catch_up_attempts += 1;
         } else if refused_attempts == 1 {
             let last_alarm_at = others.iter().filter_map(|other| Some(context.nodes[other].alarm?.due.at)).max();
             let until = last_alarm_at.unwrap_or(0).min(context.timeline.now() + DURATION_MAX);
             let_time_pass(until, conversation, raft, rounds, context);
         } else if refused_attempts > 1 {
-            self.pending_nodes.push(actor);
+            self.pending_nodes.push(target);
             self.pending_nodes.extend(others.iter());
         }
 
@@ -241,18 +240,18 @@ impl Timeouts {
     }
 }
 
-/// Whether a message of the actor is under way to each node that it talks to.
+/// Whether a message of the target is under way to each node that it talks to.
 fn has_sent_to_all(conversation: &Conversation, raft: &RaftView, rounds: &Rounds) -> bool {
-    let actor = conversation.actor;
-    let peers = (conversation.participants & raft.up()) - NodeSet::only(actor);
+    let target = conversation.target;
+    let peers = (conversation.participants & raft.up()) - NodeSet::only(target);
     let has_sent_to =
-        |peer| rounds.held_names().any(|name| name.from == Endpoint::Node(actor) && name.to == Endpoint::Node(peer));
+        |peer| rounds.held_names().any(|name| name.from == Endpoint::Node(target) && name.to == Endpoint::Node(peer));
     peers.iter().all(has_sent_to)
 }
 
-/// Whether the actor leads, and no node that it talks to knows a later term.
+/// Whether the target leads, and no node that it talks to knows a later term.
 fn has_won(conversation: &Conversation, raft: &RaftView) -> bool {
-    raft.leaders().has(conversation.actor) && !raft.is_behind_in_term(conversation.actor, conversation.participants)
+    raft.leaders().has(conversation.target) && !raft.is_behind_in_term(conversation.target, conversation.participants)
 }
 
 /// Waits with some links cut. Otherwise the liveness check would expect the cluster to make progress in this time.
@@ -267,7 +266,7 @@ fn let_time_pass(
         return;
     }
     let outsiders = raft.up() - conversation.participants;
-    let side = if outsiders.is_empty() { NodeSet::only(conversation.actor) } else { conversation.participants };
+    let side = if outsiders.is_empty() { NodeSet::only(conversation.target) } else { conversation.participants };
     links::split(raft.started(), side, context.network, context.timeline);
     rounds.wait_until(until);
 }

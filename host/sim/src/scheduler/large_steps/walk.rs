@@ -6,8 +6,7 @@
 //! needs five steps of the same two kinds. Half of the episodes have a *victim*: a node that is left out, restarted,
 //! removed, and sent old messages.
 //!
-//! No step breaks an assumption of Raft. At most one disk is corrupted (*rots*), and only in a seed whose members never
-//! change.
+//! No step breaks an assumption of Raft. At most one disk is corrupted, and only in a seed whose members never change.
 //!
 //! A change of any weight, or of the order of any two draws, changes the runs of all walks.
 //!
@@ -114,7 +113,7 @@ pub(super) struct Walk {
     /// The nodes that the last step has restarted, added or removed.
     last_changed: NodeSet,
     /// The node that the last step has elected, asked or restarted.
-    last_actor: NodeSet,
+    last_target: NodeSet,
 
     /// The steps that are drawn in advance, as a stack: the last one runs next.
     planned: Vec<Large>,
@@ -290,7 +289,7 @@ impl Walk {
             Act::Large(Large::Ask(_, Request::Members([voters, learners, removed]), _)) => voters | learners | removed,
             _ => NodeSet::EMPTY,
         };
-        self.last_actor = match *act {
+        self.last_target = match *act {
             Act::Large(Large::Lead(Target::Node(node), _) | Large::Ask(Target::Node(node), ..)) => NodeSet::only(node),
             _ => self.last_changed,
         };

@@ -2,8 +2,8 @@
 //!
 //! The network decides the fate of a message when it is sent, and puts *items* into the scheduler's queue: deliveries
 //! or a loss. The queue never removes an item from its middle. So a later decision of a step is kept here, by the
-//! message's name, and is looked up when an item is due. An item that a step has cancelled is *stale*. A delivery that
-//! a step has added is a *release*.
+//! message's name, and is looked up when an item is due. An item that a step has cancelled is stale. A delivery that a
+//! step has added is a *release*.
 //!
 //! ```text
 //! time   event                          in the queue                  pending   valid

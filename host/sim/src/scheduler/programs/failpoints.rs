@@ -1,8 +1,8 @@
 //! The random fault `sites` for *programs*, the ordinary servers on simulated machines.
 //!
 //! A *failpoint*, or *site*, is a place in a program's code that asks the host whether something should go wrong there.
-//! The world's injector decides whether it *fires*. This file switches that on for the time of the random faults. It
-//! also kills the server after some of the failpoints that fire, and restarts it soon.
+//! The world's injector decides whether it fires. This file switches that on for the time of the random faults. It also
+//! kills the server after some of the failpoints that fire, and restarts it soon.
 
 use crate::scheduler::queue::Item;
 use crate::scheduler::timeline::Timeline;

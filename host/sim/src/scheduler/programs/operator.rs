@@ -9,7 +9,7 @@
 //! stages  record the new program, terminate the old one, pause, start, wait until S2 has caught up
 //! ```
 //!
-//! The operator never blocks. While it has work, the scheduler *polls* it every 10 ms, and whenever a call ends.
+//! The operator never blocks. While it has work, the scheduler polls it every 10 ms, and whenever a call ends.
 //!
 //! It records its actions as [`Operation`]s, which are events of the run. From these events it updates its *roster*, as
 //! the world and the checkers do. The roster has the *standing* of each server: voter, learner, spare or removed.

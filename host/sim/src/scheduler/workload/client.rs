@@ -1,7 +1,7 @@
 //! The state of one client of the workload.
 //!
-//! A client has at most one outstanding *operation*. Each time that it sends the operation is an *attempt*. Most
-//! operations are its *own*, which it draws at random. The steps of a scenario can give it more.
+//! A client has at most one outstanding operation, which can take several attempts. It draws most operations itself, at
+//! random. The steps of a scenario can give it more.
 
 use super::operations::{Recipient, register_index};
 use crate::compat::quirks::Quirks;

@@ -3,7 +3,7 @@
 //! An [`Operation`] borrows its key and its value. So each `with_` function passes it to a closure, which encodes it.
 //!
 //! A key is the letter of its *family* and an index. `a0` is only appended to, `c0` is only incremented, and the
-//! *register* `r0` gets all other operations. So the final values show which operations took effect.
+//! register `r0` gets all other operations. So the final values show which operations took effect.
 
 use raftbox_abi::client::Operation;
 use raftbox_abi::note::ReadMode;

@@ -1,7 +1,7 @@
 //! Tests of the simulated clients.
 //!
-//! Each test plays the scheduler and the nodes for client 1. A client numbers its *operations* from 0, and operation 0
-//! opens its session. Each time that it sends an operation is an *attempt*, also from 0. `ask(client, operation)` and
+//! Each test plays the scheduler and the nodes for client 1. A client numbers its operations from 0, and operation 0
+//! opens its session. The attempts of each operation also count from 0. `ask(client, operation)` and
 //! `retry(client, operation, attempt)` return the request that it sends, and [`answer`] gives it a reply. The *auditor*
 //! is the last client, which reads every key at the end of a run.
 

@@ -1,7 +1,7 @@
 //! The content of the files on a simulated disk.
 //!
-//! A [`File`] is a list of blocks of 4 KiB, each behind an `Arc`. So a copy of the whole simulation (a *fork*) shares
-//! all blocks, until one side writes to one. The list can be shorter than the file: missing blocks read as zeros.
+//! A [`File`] is a list of blocks of 4 KiB, each behind an `Arc`. So a fork of the whole simulation shares all blocks,
+//! until one side writes to one. The list can be shorter than the file: missing blocks read as zeros.
 
 use super::queue::Operation;
 use std::sync::Arc;

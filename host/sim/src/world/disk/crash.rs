@@ -2,7 +2,7 @@
 //!
 //! The disk has a queue of *operations*: the writes and truncations that were not durable at the crash. The boot names
 //! the parts of them that have reached the disk anyway. Each [`Survivor`] is a run of sectors within one operation. A
-//! write is *torn* if only some of its sectors survive. With sectors of 512 bytes:
+//! write is torn if only some of its sectors survive. With sectors of 512 bytes:
 //!
 //! ```text
 //! a write of 1000 bytes at offset 500   its sector 0   its sector 1   its sector 2

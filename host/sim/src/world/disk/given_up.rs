@@ -1,6 +1,6 @@
 //! Models the page cache of Linux after a failed `fsync`, for the disks of ordinary servers (*programs*).
 //!
-//! Linux *gives up* the writes of a failed sync: it marks their pages as clean, and does not write them again. But the
+//! Linux gives up the writes of a failed sync: it marks their pages as clean, and does not write them again. But the
 //! data stays in the cache. A later write to the same page makes it dirty again, and the next sync saves the whole
 //! page:
 //!

@@ -1,6 +1,6 @@
 //! The syncs of a disk, from their start to their result.
 //!
-//! A disk queues its *operations*, the writes and truncations that are not durable yet. A sync *covers* operations that
+//! A disk queues its *operations*, the writes and truncations that are not durable yet. A sync covers operations that
 //! were issued before it, and *settles* them when it ends: they leave the queue, and are durable if it succeeds, or
 //! lost if it fails. Until then they are *in doubt*. Syncs end in the order of their start.
 //!

@@ -59,14 +59,14 @@ const DELIVER_HELD: Odds = Odds(1, 2);
 const REDELIVER_AFTER_CHANGE: Odds = Odds(1, 2);
 /// `Calm` follows that message.
 const CALM_AFTER_REDELIVERY: Odds = Odds(3, 8);
-/// A node gets a *flood* of many old messages, in an episode that redelivers messages.
+/// A node gets a flood of old messages, in an episode that redelivers messages.
 const FLOOD: Odds = Odds(1, 6);
 /// A node gets a flood in any other episode.
 const RARE_FLOOD: Odds = Odds(1, 12);
 /// An election follows a restart or a membership change.
 const ELECT_AFTER_CHANGE: Odds = Odds(1, 2);
 /// Nodes with empty logs become voters.
-const ADD_BLANK_NODES: Odds = Odds(1, 2);
+const ADD_NODES_WITHOUT_LOG: Odds = Odds(1, 2);
 /// The leader that was just elected gets the next request.
 const USE_NEW_LEADER: Odds = Odds(3, 4);
 /// A drawn step `Rot` really corrupts a disk.
@@ -187,7 +187,7 @@ impl Chooser<'_> {
             return self.draw_redelivery(changed);
         }
         if self.rounds.history().keeps_all() && self.happens(if redelivers { FLOOD } else { RARE_FLOOD }) {
-            let node = self.dice.node_favouring(raft.up(), self.walk.last_actor)?;
+            let node = self.dice.node_favouring(raft.up(), self.walk.last_target)?;
             return self.draw_flood(node);
         }
 
@@ -198,10 +198,12 @@ impl Chooser<'_> {
 
         // A node with a new disk is often added again.
         let leader = raft.newest_leader()?;
-        let blank_nodes = (changed - raft.members(leader).all()).filter(|node| raft.node(node).log.last() == 0);
-        if self.walk.episode.kinds.contains(&Kind::Members) && !blank_nodes.is_empty() && self.happens(ADD_BLANK_NODES)
+        let nodes_without_log = (changed - raft.members(leader).all()).filter(|node| raft.node(node).log.last() == 0);
+        if self.walk.episode.kinds.contains(&Kind::Members)
+            && !nodes_without_log.is_empty()
+            && self.happens(ADD_NODES_WITHOUT_LOG)
         {
-            return Some(self.ask(leader, Request::Members([blank_nodes, NodeSet::EMPTY, NodeSet::EMPTY])));
+            return Some(self.ask(leader, Request::Members([nodes_without_log, NodeSet::EMPTY, NodeSet::EMPTY])));
         }
         None
     }
@@ -378,14 +380,14 @@ impl Chooser<'_> {
 
     // The nodes that talk.
 
-    /// Draws the nodes that talk with an *actor*, the node that the step is about, and the limit of their rounds.
-    fn draw_talk(&mut self, actor: NodeId) -> Talk {
-        self.draw_talk_under(self.raft.members(actor), actor)
+    /// Draws the nodes that talk with the step's `target`, and the limit of their rounds.
+    fn draw_talk(&mut self, target: NodeId) -> Talk {
+        self.draw_talk_under(self.raft.members(target), target)
     }
 
     /// Like `draw_talk`, but a majority is one of `members`.
-    fn draw_talk_under(&mut self, members: Members, actor: NodeId) -> Talk {
-        let participants = self.draw_peers(members, actor) | NodeSet::only(actor);
+    fn draw_talk_under(&mut self, members: Members, target: NodeId) -> Talk {
+        let participants = self.draw_peers(members, target) | NodeSet::only(target);
         self.walk.last_participants = participants;
 
         // The default is a talk of all nodes, without a limit.
@@ -400,15 +402,15 @@ impl Chooser<'_> {
         talk
     }
 
-    /// Draws the nodes that talk with an actor. The result may lack the actor itself.
-    fn draw_peers(&mut self, members: Members, actor: NodeId) -> NodeSet {
+    /// Draws the nodes that talk with `target`. The result may lack `target` itself.
+    fn draw_peers(&mut self, members: Members, target: NodeId) -> NodeSet {
         let servers = self.raft.servers();
         let victim = self.walk.episode.victim;
         let roll = self.dice.below(8);
 
         // Two bare quorums may share only the victim. Safety then depends on what that one node remembers.
         if self.walk.episode.is_victim_pivot && self.happens(QUORUM_WITH_VICTIM) {
-            return self.grow_to_quorum(NodeSet::only(actor) | victim, members);
+            return self.grow_to_quorum(NodeSet::only(target) | victim, members);
         }
         if !self.walk.last_changed.is_empty() && self.happens(LEAVE_OUT_CHANGED) {
             return servers - self.walk.last_changed;
@@ -418,12 +420,12 @@ impl Chooser<'_> {
         }
 
         match roll {
-            // All but the victim, or the nodes of the last step, or the actor alone.
+            // All but the victim, or the nodes of the last step, or the target alone.
             0 | 1 if !victim.is_empty() => servers - victim,
-            2 if self.walk.last_participants.has(actor) => self.walk.last_participants,
-            3 => NodeSet::only(actor),
+            2 if self.walk.last_participants.has(target) => self.walk.last_participants,
+            3 => NodeSet::only(target),
             // A smallest majority leaves the most nodes behind.
-            5.. => self.grow_to_quorum(NodeSet::only(actor), members),
+            5.. => self.grow_to_quorum(NodeSet::only(target), members),
             // Any other roll gives a random set.
             _ => servers.filter(|_| self.happens(JOIN_TALK)),
         }

@@ -4,7 +4,7 @@
 //! *roster*, which has the *standing* of each server after all confirmed changes: voter, learner, spare or removed. It
 //! records each result as an event for the checkers, and asks again until the list is right.
 //!
-//! Lists name servers by *number*. A new server on a used machine can get a new number, which is `NUMBER_STEP` higher.
+//! Lists name servers by number. A new server on a used machine can get a new number, which is `NUMBER_STEP` higher.
 
 use super::calls::{Purpose, fill_placeholders};
 use super::{Context, Operator};

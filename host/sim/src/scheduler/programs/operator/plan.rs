@@ -9,7 +9,7 @@
 //! The steps of a scenario can ask for anything, and shrinking a failing run removes some of them. So each job is
 //! checked when it begins, against the *standing* of its server: voter, learner, spare or removed.
 //!
-//! A machine is *used* if it has ever run. The cluster knows a server by its *number*: that of its machine at first,
+//! A machine counts as used if it has ever run. The cluster knows a server by its number: that of its machine at first,
 //! and `NUMBER_STEP` more with each new name. A *founder* is one of the first voters.
 
 use super::Operator;

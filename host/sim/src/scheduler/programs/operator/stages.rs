@@ -57,7 +57,7 @@ pub(super) struct StageState {
 
 impl Operator {
     /// Returns how long the operator waits for a server to make progress, or to exit.
-    fn patience(&self) -> Micros {
+    fn wait_limit(&self) -> Micros {
         2 * self.timeout
     }
 
@@ -89,8 +89,8 @@ impl Operator {
     /// Records that a change begins, as soon as that is safe. Returns `true` only if the job is given up instead.
     fn begin_change(&mut self, change: Change, context: &mut Context<'_>) -> bool {
         // Some servers need a leader for their first start. If a majority depended on them, they would wait for ever.
-        if let Some(voter) = self.needed_blank_voter(change) {
-            let is_late = context.timeline.now() >= self.heals_at + self.patience();
+        if let Some(voter) = self.needed_empty_voter(change) {
+            let is_late = context.timeline.now() >= self.heals_at + self.wait_limit();
             if is_late {
                 self.give_up_job(&format!("S{voter} has applied nothing yet, and a majority would need it"), context);
             }
@@ -121,7 +121,7 @@ impl Operator {
             Stage::Settle(others) => return self.settle(others, state, context),
             Stage::CatchUp => {
                 let has_caught_up = self.sees_progress(state) && self.servers_beyond(&state.goal, 0).has(node);
-                return has_caught_up || now >= state.since + self.patience();
+                return has_caught_up || now >= state.since + self.wait_limit();
             }
             Stage::Pause(duration) => return now >= state.since + duration,
             Stage::Terminate => return self.terminate(state, context),
@@ -150,8 +150,8 @@ impl Operator {
         let sees_progress = self.sees_progress(state);
         // If the wait matters for safety or can be observed, its time limit counts only from the end of the faults.
         let outlasts_faults = sees_progress || others == Others::AllMembers;
-        let patience_from = if outlasts_faults { self.heals_at.max(state.since) } else { state.since };
-        let is_late = context.timeline.now() >= patience_from + self.patience();
+        let wait_start = if outlasts_faults { self.heals_at.max(state.since) } else { state.since };
+        let is_late = context.timeline.now() >= wait_start + self.wait_limit();
         if !sees_progress {
             return is_late;
         }
@@ -180,7 +180,7 @@ impl Operator {
         }
 
         let now = context.timeline.now();
-        let is_overdue = state.last_signal.is_some() && now >= state.since + self.patience();
+        let is_overdue = state.last_signal.is_some() && now >= state.since + self.wait_limit();
         let signal = if is_overdue { Signal::Kill } else { Signal::Terminate };
         if !server.is_paused && state.last_signal != Some(signal) {
             state.last_signal = Some(signal);
@@ -208,21 +208,20 @@ impl Operator {
         self.group - self.progress.lags(&goal).map(|lag| lag.node).collect()
     }
 
-    /// Returns an added voter that has applied nothing yet (a *blank* one), if a majority would need it after this
-    /// change.
-    fn needed_blank_voter(&self, change: Change) -> Option<NodeId> {
+    /// Returns an added voter that has applied nothing yet, if a majority would need it after this change.
+    fn needed_empty_voter(&self, change: Change) -> Option<NodeId> {
         let goal = self.progress.goal();
-        let blank_lags = self.progress.lags(&goal).filter(|lag| lag.has.unwrap_or(0) == 0);
-        let blank_servers: NodeSet = blank_lags.map(|lag| lag.node).collect();
+        let empty_lags = self.progress.lags(&goal).filter(|lag| lag.has.unwrap_or(0) == 0);
+        let empty_servers: NodeSet = empty_lags.map(|lag| lag.node).collect();
         let other_voters = self.roster.those(self.group, Server::votes) - NodeSet::only(self.job_node);
-        let blank_voters = self.roster.those(other_voters & blank_servers, |server| server.installs > 0);
+        let empty_voters = self.roster.those(other_voters & empty_servers, |server| server.installs > 0);
 
         // The changed server helps only if it is a promoted learner that has entries.
         let will_vote = change.result() == Standing::Voter;
-        let will_help = change == Change::Promote && !blank_servers.has(self.job_node);
+        let will_help = change == Change::Promote && !empty_servers.has(self.job_node);
         let voter_count = other_voters.len() + u32::from(will_vote);
-        let ready_count = (other_voters - blank_voters).len() + u32::from(will_help);
-        if 2 * ready_count > voter_count { None } else { blank_voters.iter().next() }
+        let ready_count = (other_voters - empty_voters).len() + u32::from(will_help);
+        if 2 * ready_count > voter_count { None } else { empty_voters.iter().next() }
     }
 }
 
