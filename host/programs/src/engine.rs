@@ -5,7 +5,7 @@
 //! simulated disk and network, and records the node's effects.
 //!
 //! A program has its own `main`, and does not return after an input. So it runs as a future, and the `Turn` reaches it
-//! through a shared slot, the *exchange*:
+//! through a shared slot:
 //!
 //! ```text
 //! ProgramNode::call                              the program, suspended in a system call
@@ -56,7 +56,7 @@ use raftbox_sim::simulation::Simulation;
 use raftbox_sim::stacks::{Found, Stacks, Wanted};
 use raftbox_sim::world::injector::Injector;
 use raftbox_sim::world::turn::Turn;
-use simulated::{Exchange, Input, SharedExchange, SimulatedMachine};
+use simulated::{Input, SharedTurnSlot, SimulatedMachine, TurnSlot};
 use std::rc::Rc;
 use std::task::Poll;
 
@@ -115,7 +115,7 @@ impl Engine<Turn> for Programs {
             kinds: Rc::clone(&self.kinds),
             witness: self.witnesses.get(kind_index).cloned().flatten(),
             kind_index,
-            exchange: SharedExchange::default(),
+            slot: SharedTurnSlot::default(),
             state: State::Off,
         })
     }
@@ -153,12 +153,12 @@ pub struct ProgramNode {
     /// The index of its own program in `kinds`.
     kind_index: usize,
     witness: Option<Witness>,
-    exchange: SharedExchange,
+    slot: SharedTurnSlot,
     state: State,
 }
 
 impl ProgramNode {
-    /// Creates the machine and the process. The machine takes the turn out of the exchange, unless this fails.
+    /// Creates the machine and the process. The machine takes the turn out of the slot, unless this fails.
     fn boot(&mut self, encoded_boot: &[u8]) -> Result<(), Abort> {
         let Boot { node, voters, settings: encoded_scenario, .. } =
             Boot::decode(encoded_boot).expect("the world encodes boots");
@@ -166,8 +166,8 @@ impl ProgramNode {
             ProgramBoot::decode(encoded_scenario).ok_or_else(|| Abort("the scenario has no [program]".into()))?;
         let kind = self.kinds.get(self.kind_index).ok_or_else(|| Abort("a node without a program boots".into()))?;
 
-        let mut exchange = self.exchange.lock();
-        let turn = exchange.turn.as_mut().expect("the turn has begun");
+        let mut slot = self.slot.lock();
+        let turn = slot.turn.as_mut().expect("the turn has begun");
         // The roster lists the current members of the cluster.
         let roster = *turn.roster();
         let seed = turn.random();
@@ -199,16 +199,10 @@ impl ProgramNode {
             .map_err(|error| Abort(format!("cannot provide the files: {error:?}")))?;
 
         // Nothing can fail from here on, so the machine gets the turn.
-        let turn = exchange.turn.take().expect("the turn has begun");
+        let turn = slot.turn.take().expect("the turn has begun");
         let date_offset = scenario.date_offset.saturating_mul(NANOS_PER_SECOND);
-        let machine = SimulatedMachine::boot(
-            turn,
-            self.exchange.clone(),
-            addresses,
-            scenario.disk,
-            date_offset,
-            &mut process.kernel,
-        );
+        let machine =
+            SimulatedMachine::boot(turn, self.slot.clone(), addresses, scenario.disk, date_offset, &mut process.kernel);
         process.kernel.machine = Some(Box::new(machine));
         process.kernel.interrupter.records_coverage = false;
         process.witness.clone_from(&self.witness);
@@ -230,7 +224,7 @@ impl ProgramNode {
         Ok(())
     }
 
-    /// Runs the program until it waits or ends. The turn is then in the exchange again, unless the engine has failed.
+    /// Runs the program until it waits or ends. The turn is then in the slot again, unless the engine has failed.
     fn run_until_wait(&mut self) -> Result<Ended, Abort> {
         match &mut self.state {
             State::Off => Ok(Ended::Returned),
@@ -290,7 +284,7 @@ fn create_process(settings: &Settings, seed: u64, schedule: Schedule) -> Syscall
     Ok(process)
 }
 
-/// Puts the turn of a machine without a running program back into the exchange. Returns how that turn has ended.
+/// Puts the turn of a machine without a running program back into the slot. Returns how that turn has ended.
 fn finish_turn(machine: &mut SimulatedMachine, result: Result<(), Stop>) -> Ended {
     machine.return_turn();
     match result {
@@ -315,13 +309,13 @@ impl Node<Turn> for ProgramNode {
             }
         };
 
-        *self.exchange.lock() = Exchange { turn: Some(turn), input };
+        *self.slot.lock() = TurnSlot { turn: Some(turn), input };
         let booted = if let Call::Boot(argument) = call { self.boot(argument) } else { Ok(()) };
         let ended = booted.and_then(|()| self.run_until_wait());
         let ended = self.check_mounted_files().and(ended);
 
         // An engine that fails can lose the turn. An empty one replaces it, which the simulator never uses.
-        let turn = self.exchange.lock().turn.take();
+        let turn = self.slot.lock().turn.take();
         assert!(turn.is_some() || ended.is_err(), "a program returns its turn");
         (turn.unwrap_or_else(|| Box::new(Turn::new(Injector::default()))), ended)
     }

@@ -1,6 +1,6 @@
 //! The file system that a program sees: a tree of inodes in memory.
 //!
-//! The user can *mount* folders and files of the real machine into the tree. They are loaded at their first use.
+//! The user can mount folders and files of the real machine into the tree. They are loaded at their first use.
 //! Everything that the program writes stays in memory. So a run never changes the real machine, and each run begins
 //! with the same files. Names are sorted, and times are virtual.
 //!

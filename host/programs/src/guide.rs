@@ -1,12 +1,12 @@
 //! Makes two builds of a Rust program switch their threads at the same places. The debugger needs that, to show a run
 //! in an unoptimised build.
 //!
-//! The scheduler can *preempt* a thread at a *point*, where it calls a lock or the like, and at the end of a *slice*, a
+//! The scheduler can preempt a thread at a *point*, where it calls a lock or the like, and at the end of a *slice*, a
 //! fixed number of atomic operations. Both depend on the calls that the optimiser has inlined, so an unoptimised build
 //! would have another run. But an optimiser keeps the atomic instructions and the polls of a thread: its *steps*.
 //!
-//! So in one replay, the usual build *leads*: it records each preemption, with the number of steps that its thread has
-//! taken. The other build has no points or slices of its own, and *follows* that record:
+//! So in one replay, the usual build leads: it records each preemption, with the number of steps that its thread has
+//! taken. The other build has no points or slices of its own, and follows that record:
 //!
 //! ```text
 //! step of the thread   1      2      3      4

@@ -176,7 +176,7 @@ impl Kernel {
 
     /// Moves the clock by a random step, so that code seems to take time. Returns the new time, without any skew.
     ///
-    /// The schedule calls a read of the clock a *look*, and limits that step.
+    /// The schedule's `look` and `busy_look` limit that step.
     pub(crate) fn read_clock(&mut self) -> Nanos {
         let max_step = Nanos::new(self.schedule.look);
         let max_step_when_busy = Nanos::new(self.schedule.busy_look);

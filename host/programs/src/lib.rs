@@ -8,7 +8,7 @@
 //!
 //! - As a *test*, alone on one machine, through [`Program::run`]. Its files are only in memory, and its sockets reach
 //!   only this machine. It can start child processes.
-//! - As a node of a *cluster*, through [`engine`]. The simulator then provides a disk and a network that can fail.
+//! - As a node of a cluster, through [`engine`]. The simulator then provides a disk and a network that can fail.
 //!
 //! To learn the crate, follow a `write` of a server: `calls::fd_write`, `calls::read_write`, `Kernel::write`, and then
 //! `engine::storage` for the disk and `files` for the page cache.

@@ -1,9 +1,9 @@
 //! Schedules: how the timing and the order of goroutines in a run differ from those on an idle machine.
 //!
-//! Time is virtual, so a program's own work takes none. Instead, each *look* at the clock (a read) moves it a little.
-//! On the usual schedule that is up to 2 µs, sleeps end on time, and goroutines run in the order in which they became
-//! ready. Few bugs show there, and no single other schedule finds all bugs. So each seed draws its own [`Schedule`],
-//! the user can override parts of it, and the kernel applies it. Seed 0 has the usual one.
+//! Time is virtual, so a program's own work takes none. Instead, each read of the clock moves it a little. On the usual
+//! schedule that is up to 2 µs, sleeps end on time, and goroutines run in the order in which they became ready. Few
+//! bugs show there, and no single other schedule finds all bugs. So each seed draws its own [`Schedule`], the user can
+//! override parts of it, and the kernel applies it. Seed 0 has the usual one.
 //!
 //! These rules have versions, called "schedule 3" and so on. A program keeps the version that it was built for, so that
 //! saved runs repeat.

@@ -1,6 +1,6 @@
 //! Defines the import that [probes](crate::probes) call: the calls that a debugger inserts before each statement.
 //!
-//! The host passes each call to the debugger's *inspector*, which can read the program's memory. The probe must not
+//! The host passes each call to the debugger's inspector, which can read the program's memory. The probe must not
 //! change the run. So the host then gives back its *fuel*, wasmtime's count of the instructions that it has run.
 
 use super::abi::{Caller, RAFTBOX};

@@ -6,7 +6,7 @@
 //! fails with `ENOSYS`, and prints a warning.
 //!
 //! A message on a Unix socket can carry descriptors (`SCM_RIGHTS`). The kernel keeps them on their way, and the message
-//! has only the number of that *parcel*.
+//! has only the ID of their list.
 
 use super::abi::{Caller, RAFTBOX, memory_and_process, running_test, to_value_or_errno};
 use crate::errno::{Errno, SyscallResult};
@@ -307,7 +307,7 @@ impl Call<'_> {
         buffers: &[Buffer],
         flags: u32,
         sockaddr: Buffer,
-        parcel: Option<u64>,
+        fd_list_id: Option<u64>,
     ) -> SyscallResult<u32> {
         if flags & UNSUPPORTED_FLAGS != 0 {
             return self.unsupported("send with MSG_OOB or MSG_FASTOPEN");
@@ -323,7 +323,7 @@ impl Call<'_> {
 
         self.process.note_send(&bytes);
         let (network, clock) = self.process.kernel.network();
-        let sent_len = network.stack()?.send_to(id, destination.as_ref(), &bytes, parcel, clock)?;
+        let sent_len = network.stack()?.send_to(id, destination.as_ref(), &bytes, fd_list_id, clock)?;
         Ok(u32::try_from(sent_len).map_err(|_| Errno::Invalid)?)
     }
 
@@ -351,7 +351,7 @@ impl Call<'_> {
         Ok(Received { len, is_truncated: copied_len < message_len })
     }
 
-    /// Passes the descriptors in a control message to the kernel. Returns the number of their parcel.
+    /// Passes the descriptors in a control message to the kernel. Returns the ID of their list.
     fn read_rights(&mut self, id: SocketId, control: Buffer) -> SyscallResult<u64> {
         let is_unix = self.stack()?.socket(id)?.is_unix();
         let (chunks, _) = self.memory.read(control.ptr, control.len)?.as_chunks();
@@ -370,15 +370,15 @@ impl Call<'_> {
         for &fd in fds {
             descriptors.push(self.process.descriptors.get(fd)?.clone());
         }
-        Ok(self.process.kernel.create_parcel(&descriptors))
+        Ok(self.process.kernel.store_fd_list(&descriptors))
     }
 
     /// Gives the descriptors of the last received message to the process, and lists them in a control message.
     ///
     /// Returns the length of that message, and the flag `MSG_CTRUNC` if some descriptors did not fit.
     fn write_rights(&mut self, control: Buffer) -> SyscallResult<(u32, u32)> {
-        let Some(parcel) = self.stack()?.take_parcel() else { return Ok((0, 0)) };
-        let mut descriptors = self.process.kernel.open_parcel(parcel);
+        let Some(fd_list_id) = self.stack()?.take_arrived_fd_list_id() else { return Ok((0, 0)) };
+        let mut descriptors = self.process.kernel.take_fd_list(fd_list_id);
 
         let capacity = control.len.saturating_sub(CMSGHDR_BYTES) as usize / 4;
         let excess = descriptors.split_off(descriptors.len().min(capacity));
@@ -416,13 +416,13 @@ impl Call<'_> {
 
     fn sendmsg(&mut self, id: SocketId, msghdr_ptr: GuestPtr, flags: u32) -> SyscallResult<u32> {
         let MessageHeader { sockaddr, buffers, control } = self.read_msghdr(msghdr_ptr)?;
-        let parcel = if control.len > 0 { Some(self.read_rights(id, control)?) } else { None };
+        let fd_list_id = if control.len > 0 { Some(self.read_rights(id, control)?) } else { None };
 
-        let result = self.send(id, &buffers, flags, sockaddr, parcel);
+        let result = self.send(id, &buffers, flags, sockaddr, fd_list_id);
         if result.is_err()
-            && let Some(parcel) = parcel
+            && let Some(fd_list_id) = fd_list_id
         {
-            let unsent = self.process.kernel.open_parcel(parcel);
+            let unsent = self.process.kernel.take_fd_list(fd_list_id);
             self.process.kernel.discard(unsent);
         }
         result

@@ -4,13 +4,13 @@
 //! switches. A thread enters a queue, chooses its successor, and suspends inside its call. It does so for three
 //! reasons:
 //!
-//! - It *blocks*: it waits for a futex, a descriptor, the disk or a time.
-//! - The seed *interrupts* it at a *point*: a call in its source that uses a lock or another atomic value.
-//! - raftbox *pauses* its busy loop, because virtual time would not pass otherwise. A loop is counted in *rounds*. A
+//! - It blocks on a futex, a descriptor, the disk or a time.
+//! - The seed interrupts it at a *point*: a call in its source that uses a lock or another atomic value.
+//! - raftbox pauses its busy loop, because virtual time would not pass otherwise. A loop is counted in *rounds*. A
 //!   round is a futex wait or a *slice*, which is a fixed number of atomic operations and polls.
 //!
-//! After a deadlock or a timeout, the threads are *stuck*. Only a running thread can see its stack, so each one is
-//! resumed once more to add itself to a report.
+//! After a deadlock or a timeout, a report lists the stuck threads. Only a running thread can see its stack, so each
+//! one is resumed once more to add itself.
 //!
 //! A replay can record a *story*, which lists the points for the user. A *guide* is a record of the preemptions in one
 //! build of a program, by which the debugger makes an unoptimised build switch threads at the same places. It counts

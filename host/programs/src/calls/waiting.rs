@@ -1,7 +1,7 @@
 //! The calls in which a program waits: WASI's `poll_oneoff`, which is like `poll(2)`, and the wait for a sync.
 //!
-//! `poll_oneoff` gets a list of *subscriptions*, each for a clock or a descriptor. It returns an *event* for each one
-//! that is ready. In a program with threads, only the calling thread waits. Otherwise the whole process does.
+//! `poll_oneoff` gets a list of subscriptions, each for a clock or a descriptor. It returns an event for each one that
+//! is ready. In a program with threads, only the calling thread waits. Otherwise the whole process does.
 //!
 //! ```text
 //! offset   subscription, 48 bytes              offset   event, 32 bytes

@@ -3,7 +3,7 @@
 //! A machine acts only during a *turn*: one call of the simulator, with one [`Input`]. For that time it holds the
 //! [`Turn`], its handle to the simulator. A turn has three phases:
 //!
-//! 1. `begin_turn` takes the turn from the [`Exchange`], sets the clock, and applies the input.
+//! 1. `begin_turn` takes the turn from the [`TurnSlot`], sets the clock, and applies the input.
 //! 2. The program runs. Its files are in memory, as in a page cache. Each change also goes through [`Storage`] to the
 //!    simulated disk, where a crash can lose it.
 //! 3. The program waits. `end_turn` sends the queued datagrams and sets the alarm, and the turn goes back.
@@ -59,18 +59,18 @@ pub(crate) enum Input {
 
 /// The slot through which the simulator's node lends a turn to its machine, and gets it back.
 #[derive(Default)]
-pub(crate) struct Exchange {
+pub(crate) struct TurnSlot {
     pub(crate) turn: Option<Box<Turn>>,
     pub(crate) input: Option<Input>,
 }
 
-/// An [`Exchange`] that the node can access while the program waits.
+/// A [`TurnSlot`] that the node can access while the program waits.
 #[derive(Clone, Default)]
-pub(crate) struct SharedExchange(Arc<Mutex<Exchange>>);
+pub(crate) struct SharedTurnSlot(Arc<Mutex<TurnSlot>>);
 
-impl SharedExchange {
-    /// Locks the exchange. The program and its node never run at the same time, so this never blocks.
-    pub(crate) fn lock(&self) -> MutexGuard<'_, Exchange> {
+impl SharedTurnSlot {
+    /// Locks the slot. The program and its node never run at the same time, so this never blocks.
+    pub(crate) fn lock(&self) -> MutexGuard<'_, TurnSlot> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -85,7 +85,7 @@ impl From<engine::Stop> for SyscallError {
 }
 
 pub(crate) struct SimulatedMachine {
-    exchange: SharedExchange,
+    slot: SharedTurnSlot,
     /// The current turn, or `None` while the program waits.
     turn: Option<Box<Turn>>,
     turn_started_at: Nanos,
@@ -117,7 +117,7 @@ impl SimulatedMachine {
     /// Boots a machine, and begins its first turn. The kernel gets the files that earlier boots have left on the disk.
     pub(crate) fn boot(
         mut turn: Box<Turn>,
-        exchange: SharedExchange,
+        slot: SharedTurnSlot,
         addresses: Addresses,
         rules: DiskRules,
         date_offset: i64,
@@ -135,7 +135,7 @@ impl SimulatedMachine {
         }
 
         let mut machine = Self {
-            exchange,
+            slot,
             turn: Some(turn),
             turn_started_at: Nanos::ZERO,
             alarm: None,
@@ -158,9 +158,9 @@ impl SimulatedMachine {
         current_turn(&mut self.turn)
     }
 
-    /// Takes the turn from the exchange, and applies its input. Returns the time at which the turn starts.
+    /// Takes the turn from the slot, and applies its input. Returns the time at which the turn starts.
     fn begin_turn(&mut self, clock: &mut Clock) -> Nanos {
-        let Exchange { turn, input } = std::mem::take(&mut *self.exchange.lock());
+        let TurnSlot { turn, input } = std::mem::take(&mut *self.slot.lock());
         assert!(self.turn.is_none() && turn.is_some(), "a machine gets a turn only after it has returned the last one");
         self.turn = turn;
 
@@ -265,9 +265,9 @@ impl SimulatedMachine {
         Ok(())
     }
 
-    /// Puts the turn back into the exchange.
+    /// Puts the turn back into the slot.
     pub(crate) fn return_turn(&mut self) {
-        self.exchange.lock().turn = self.turn.take();
+        self.slot.lock().turn = self.turn.take();
     }
 
     /// Records the lines that some printed bytes complete.

@@ -6,7 +6,7 @@
 //! memory.
 //!
 //! All changes of names and modes are lines of one [journal](Journal), which becomes durable in order. So a sync either
-//! *covers* the whole journal, or saves only the data of its file. The scenario chooses one of two rules:
+//! covers the whole journal, or saves only the data of its file. The scenario chooses one of two rules:
 //!
 //! | a sync of | covers the journal, by the rule of ext4 | covers the journal, by the rule of POSIX |
 //! |---|---|---|

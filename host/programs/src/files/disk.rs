@@ -1,6 +1,6 @@
 //! Reads the user's real files for a program, and can record those reads. This is not the simulated disk of a cluster.
 //!
-//! A program sees the real folders that are mounted into its file system. `load` asks a [`Disk`] three *questions*
+//! A program sees the real folders that are mounted into its file system. `load` asks a [`Disk`] three questions
 //! about them: what is at a path, which names a folder has, and which bytes a file has. A disk has three modes:
 //!
 //! | created by | answers come from | use |

@@ -1,7 +1,7 @@
 //! Puts the first files into the tree of a machine: the user's mounts, and the files that raftbox provides.
 //!
-//! A *mount* shows a real folder or file of the user at a path in the tree. It is loaded lazily. Until the program
-//! first looks at such an inode, it has only its `source`: the real path. A *provided* file, such as `/etc/hosts`,
+//! A mount shows a real folder or file of the user at a path in the tree. It is loaded lazily. Until the program first
+//! looks at such an inode, it has only its `source`: the real path. A file that raftbox provides, such as `/etc/hosts`,
 //! exists only in memory. A name that exists already is never replaced.
 
 use super::disk::Entry;

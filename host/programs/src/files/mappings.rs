@@ -1,7 +1,7 @@
 //! The table of a machine's file mappings (`mmap`). `process::mmap` moves their bytes.
 //!
 //! WebAssembly cannot map a file, so a mapping is a copy in the memory of a process. When the file changes, those bytes
-//! become *stale* in each mapping, until its process copies them again. A mapping has two ranges of the same length:
+//! become stale in each mapping, until its process copies them again. A mapping has two ranges of the same length:
 //!
 //! ```text
 //! file      offset 4096 ...... 12288       `file_range()`

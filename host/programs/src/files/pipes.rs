@@ -1,8 +1,7 @@
 //! Pipes, with or without a name. A descriptor refers to a [`PipeEnd`], and all ends of a pipe share its buffer.
 //!
-//! No call here waits: it fails with `EAGAIN` instead. A named pipe can have any number of ends, which come and go. The
-//! *peers* of a read end are the write ends, and the other way round. As on Linux, an end reports a hang-up only after
-//! it has had a peer.
+//! No call here waits: it fails with `EAGAIN` instead. A named pipe can have any number of ends, which come and go. As
+//! on Linux, a read end reports a hang-up only after it has had a write end as its peer, and the other way round.
 
 use super::InodeId;
 use crate::errno::{Errno, SyscallResult};

@@ -1,6 +1,6 @@
 //! Implements inotify. [`Files`] reports each change here, and the program reads the events from a pipe.
 //!
-//! A *watcher* is an inotify instance, with that pipe. Each of its *watches* has an inode, and a mask of the wanted
+//! A *watcher* is an inotify instance, with that pipe. Each of its watches has an inode, and a mask of the wanted
 //! events. The watch of a folder also gets the events of its entries, with their names. As on Linux, a store to a file
 //! mapping is no event. An event in the pipe is a `struct inotify_event`:
 //!
@@ -9,7 +9,7 @@
 //! 1          CREATE   0        16    "log"
 //! ```
 //!
-//! The *cookie* is 0, except that it connects the two events of a rename.
+//! The cookie is 0, except that it connects the two events of a rename.
 
 use super::{Content, Files, InodeId, ResolvedPath};
 use crate::errno::{Errno, SyscallResult};

@@ -1,4 +1,4 @@
-//! Collects the output of a machine: that of its programs, and the messages of raftbox itself, the *host*.
+//! Collects the output of a machine: that of its programs, and the messages of the host, raftbox itself.
 //!
 //! A test takes the output at its end, and a node of a cluster whenever it waits. A [`HostLine`] has a mark, by which
 //! later readers tell it from the program's lines.

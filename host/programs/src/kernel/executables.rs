@@ -1,7 +1,7 @@
 //! Finds the program that a test wants to start as a child process, as `execve` would.
 //!
 //! The machine cannot run arbitrary files. It knows a fixed list of compiled programs: the test itself, and the other
-//! programs of its Go module that the test's sources name. Each has a *stub file* in [`Settings::PROGRAMS`], which
+//! programs of its Go module that the test's sources name. Each has a stub file in [`Settings::PROGRAMS`], which
 //! contains only its name. A path selects a program by that content, or else by its last component:
 //!
 //! ```text

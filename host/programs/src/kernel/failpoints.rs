@@ -1,7 +1,7 @@
 //! Decides how long a goroutine pauses at a *failpoint*: a line that a Go server has marked for faults, with gofail.
 //!
 //! The simulator draws whether a failpoint fires. If so, the goroutine pauses there, and the simulator may kill the
-//! server during that pause. After each draw, a failpoint has a *cooldown* of random length, in which it cannot fire.
+//! server during that pause. After each draw, a failpoint has a cooldown of random length.
 
 use super::Kernel;
 use crate::errno::SyscallResult;

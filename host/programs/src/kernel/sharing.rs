@@ -1,7 +1,7 @@
 //! Copies and closes descriptors. A file or a socket stays open until its last copy is closed.
 //!
 //! A copy comes from `dup`, from a child that inherits a descriptor, or from a message on a Unix socket (`SCM_RIGHTS`).
-//! While such a message travels, the kernel holds its descriptors as a numbered *parcel*. All copies of a descriptor
+//! While such a message travels, the kernel holds its descriptors in a list with an ID. All copies of a descriptor
 //! share its blocking mode, so that is here too.
 
 use super::Kernel;
@@ -17,8 +17,8 @@ pub(super) struct SharedSockets {
     /// The number of descriptors besides the first one.
     extra_copies: BTreeMap<SocketId, u32>,
     blocking: BTreeSet<SocketId>,
-    /// The descriptors in each parcel, by its number.
-    parcels: BTreeMap<u64, Vec<Descriptor>>,
+    /// The descriptors of each message in flight, by the ID of their list.
+    fd_lists_in_flight: BTreeMap<u64, Vec<Descriptor>>,
 }
 
 impl Kernel {
@@ -60,17 +60,17 @@ impl Kernel {
         }
     }
 
-    /// Keeps copies of descriptors while a message has them, and returns the number of this parcel.
-    pub(crate) fn create_parcel(&mut self, descriptors: &[Descriptor]) -> u64 {
-        let number = self.shared_sockets.parcels.last_key_value().map_or(0, |(last, _)| last + 1);
+    /// Keeps copies of descriptors while a message has them, and returns the ID of their list.
+    pub(crate) fn store_fd_list(&mut self, descriptors: &[Descriptor]) -> u64 {
+        let number = self.shared_sockets.fd_lists_in_flight.last_key_value().map_or(0, |(last, _)| last + 1);
         let copies = descriptors.iter().map(|descriptor| self.copy(descriptor)).collect();
-        self.shared_sockets.parcels.insert(number, copies);
+        self.shared_sockets.fd_lists_in_flight.insert(number, copies);
         number
     }
 
-    /// Takes the descriptors out of a parcel.
-    pub(crate) fn open_parcel(&mut self, parcel: u64) -> Vec<Descriptor> {
-        self.shared_sockets.parcels.remove(&parcel).expect("a parcel arrives once")
+    /// Removes a list that `store_fd_list` has stored, and returns its descriptors.
+    pub(crate) fn take_fd_list(&mut self, fd_list_id: u64) -> Vec<Descriptor> {
+        self.shared_sockets.fd_lists_in_flight.remove(&fd_list_id).expect("a parcel arrives once")
     }
 
     /// Closes descriptors that no process has got.
@@ -83,8 +83,8 @@ impl Kernel {
 
     /// Closes the descriptors of messages that were dropped, or read without room for them.
     pub(crate) fn close_undelivered_descriptors(&mut self) {
-        while let Some(parcel) = self.network().0.stack().ok().and_then(Stack::take_parcel) {
-            let descriptors = self.open_parcel(parcel);
+        while let Some(fd_list_id) = self.network().0.stack().ok().and_then(Stack::take_arrived_fd_list_id) {
+            let descriptors = self.take_fd_list(fd_list_id);
             self.discard(descriptors);
         }
     }

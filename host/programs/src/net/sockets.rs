@@ -2,7 +2,7 @@
 //!
 //! A program creates such a socket first, sets its options, and only then binds, listens or connects. But `tcp` and
 //! `udp` create a socket with its address in one step. So a [`Socket`] of this table collects the options and the
-//! address, and gets an *underlying* socket when it needs one:
+//! address, and creates the underlying socket only when it needs one:
 //!
 //! ```text
 //! TCP    New ──bind──▶ Bound ──listen──▶ Listening
@@ -12,7 +12,7 @@
 //! ```
 //!
 //! A socket's address is its [`Name`], as in `getsockname`. A message on a Unix socket can carry descriptors. The
-//! kernel keeps those as a *parcel*, and the message has only the ID of that parcel.
+//! kernel keeps those, and the message has only the ID of their list.
 //!
 //! | file | contents |
 //! |---|---|
@@ -265,17 +265,17 @@ impl Stack {
         }
     }
 
-    /// Sends a message to an address or to the peer, or as many bytes of a stream as fit. Only Unix sockets take a
-    /// parcel.
+    /// Sends a message to an address or to the peer, or as many bytes of a stream as fit. Only Unix sockets take a list
+    /// of descriptors.
     pub(crate) fn send_to(
         &mut self,
         id: SocketId,
         to: Option<&Name>,
         bytes: &[u8],
-        parcel: Option<u64>,
+        fd_list_id: Option<u64>,
         clock: &mut Clock,
     ) -> SyscallResult<usize> {
-        let count = self.send_to_underlying(id, to, bytes, parcel, clock.now)?;
+        let count = self.send_to_underlying(id, to, bytes, fd_list_id, clock.now)?;
         // Without a cluster nothing else takes time, so an endless stream would never meet its deadline.
         if self.own_ip == LOCALHOST {
             clock.now += count as u64 * TIME_PER_BYTE;
@@ -288,13 +288,13 @@ impl Stack {
         id: SocketId,
         to: Option<&Name>,
         bytes: &[u8],
-        parcel: Option<u64>,
+        fd_list_id: Option<u64>,
         now: Nanos,
     ) -> SyscallResult<usize> {
         let socket = self.socket(id)?;
         match (socket.state, to) {
-            (State::Unix(unix), Some(Name::Unix(path))) => self.table.unix.send(unix, Some(path), bytes, parcel),
-            (State::Unix(unix), None) => self.table.unix.send(unix, None, bytes, parcel),
+            (State::Unix(unix), Some(Name::Unix(path))) => self.table.unix.send(unix, Some(path), bytes, fd_list_id),
+            (State::Unix(unix), None) => self.table.unix.send(unix, None, bytes, fd_list_id),
             (State::Unix(_), Some(_)) => Err(Errno::Invalid.into()),
             (State::Connecting(tcp) | State::Connected(tcp), _) => self.tcp.write(tcp, bytes, now),
             _ if socket.is_stream() => Err(Errno::BrokenPipe.into()),
@@ -306,9 +306,9 @@ impl Stack {
         }
     }
 
-    /// Returns a parcel whose message was read or dropped.
-    pub(crate) fn take_parcel(&mut self) -> Option<u64> {
-        self.table.unix.arrived_parcels.pop()
+    /// Returns the ID of a list of descriptors whose message was read or dropped.
+    pub(crate) fn take_arrived_fd_list_id(&mut self) -> Option<u64> {
+        self.table.unix.arrived_fd_list_ids.pop()
     }
 
     /// Ends one direction, or both. Fails with `NotSupported` for UDP and for listeners of TCP.

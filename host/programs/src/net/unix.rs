@@ -11,8 +11,8 @@
 //! accept(L), receive(A)      return A, and then "hi"
 //! ```
 //!
-//! A message can carry file descriptors (`SCM_RIGHTS`). The simulated kernel keeps those as a *parcel*, and the message
-//! has only the number of that parcel.
+//! A message can carry file descriptors (`SCM_RIGHTS`). The simulated kernel keeps those, and the message has only the
+//! ID of their list.
 
 use crate::errno::{Errno, SyscallResult};
 use std::collections::{BTreeMap, VecDeque};
@@ -73,8 +73,8 @@ struct Message {
     /// The address of the socket that has sent it.
     sender: Vec<u8>,
     bytes: VecDeque<u8>,
-    /// The number under which the kernel keeps the descriptors (`SCM_RIGHTS`) that travel with the first byte.
-    parcel: Option<u64>,
+    /// The ID under which the kernel keeps the descriptors (`SCM_RIGHTS`) that travel with the first byte.
+    fd_list_id: Option<u64>,
 }
 
 /// One socket.
@@ -116,8 +116,8 @@ pub(super) struct Unix {
     last_id: u64,
     ends: BTreeMap<UnixId, End>,
     bound: BTreeMap<Key, UnixId>,
-    /// The parcels of messages that were read or dropped. The kernel takes them.
-    pub(super) arrived_parcels: Vec<u64>,
+    /// The descriptor lists of messages that were read or dropped. The kernel takes them.
+    pub(super) arrived_fd_list_ids: Vec<u64>,
 }
 
 impl Unix {
@@ -229,7 +229,7 @@ impl Unix {
         let end = self.end(id);
         let overhead = end.overhead();
         let is_stream = end.kind == Kind::Stream;
-        let Some(Message { sender, bytes, parcel }) = end.unread.front_mut() else {
+        let Some(Message { sender, bytes, fd_list_id }) = end.unread.front_mut() else {
             return match end.failure.take() {
                 Some(failure) => Err(failure.into()),
                 None if end.peer.is_none() && is_stream => Err(Errno::Invalid.into()),
@@ -244,10 +244,10 @@ impl Unix {
         let message = (sender.clone(), bytes.make_contiguous()[..count].to_vec());
         if !peeks {
             bytes.drain(..count);
-            let parcel = parcel.take();
+            let fd_list_id = fd_list_id.take();
             end.used_bytes -= count + overhead;
             end.unread.pop_front_if(|message| message.bytes.is_empty());
-            self.arrived_parcels.extend(parcel);
+            self.arrived_fd_list_ids.extend(fd_list_id);
         }
         Ok(message)
     }
@@ -277,7 +277,7 @@ impl Unix {
         id: UnixId,
         to: Option<&Path>,
         bytes: &[u8],
-        parcel: Option<u64>,
+        fd_list_id: Option<u64>,
     ) -> SyscallResult<usize> {
         let receiver = self.receiver(id, to)?;
         let end = self.end(id);
@@ -290,7 +290,7 @@ impl Unix {
         let space = capacity.saturating_sub(other.used_bytes);
         if is_stream && bytes.is_empty() {
             // No byte can carry the descriptors, so they are dropped.
-            self.arrived_parcels.extend(parcel);
+            self.arrived_fd_list_ids.extend(fd_list_id);
             return Ok(0);
         }
         if !is_stream && bytes.len() > capacity - RESERVED_BYTES {
@@ -311,8 +311,8 @@ impl Unix {
         let bytes = if is_stream { &bytes[..space.min(bytes.len())] } else { bytes };
         other.used_bytes += bytes.len() + other.overhead();
         match other.unread.back_mut() {
-            Some(last) if is_stream && last.parcel.is_none() && parcel.is_none() => last.bytes.extend(bytes),
-            _ => other.unread.push_back(Message { sender: name, bytes: bytes.to_vec().into(), parcel }),
+            Some(last) if is_stream && last.fd_list_id.is_none() && fd_list_id.is_none() => last.bytes.extend(bytes),
+            _ => other.unread.push_back(Message { sender: name, bytes: bytes.to_vec().into(), fd_list_id }),
         }
         Ok(bytes.len())
     }
@@ -349,7 +349,7 @@ impl Unix {
             other.failure = Some(Errno::Reset);
         }
         let End { key, accept_queue, unread, .. } = self.ends.remove(&id).expect("a socket is closed once");
-        self.arrived_parcels.extend(unread.iter().filter_map(|message| message.parcel));
+        self.arrived_fd_list_ids.extend(unread.iter().filter_map(|message| message.fd_list_id));
         if let Some(key) = key {
             self.bound.remove(&key);
         }

@@ -3,8 +3,8 @@
 //! WebAssembly has one memory without page faults, so a mapping is a copy of the file. The host keeps the two equal:
 //!
 //! - From the file to the memory: a change of the file is copied into each mapping before the program goes on.
-//! - From the memory to the file: a page that differs from the file is *dirty*, and is *written back*. That happens
-//!   when the file is read or synced, when the mapping or its process ends, and from time to time.
+//! - From the memory to the file: dirty pages are found by a comparison with the file. They are written back when the
+//!   file is read or synced, when the mapping or its process ends, and from time to time.
 //!
 //! Only the write-back is an unsynced write on the simulated disk. So, as on Linux, a killed process loses no dirty
 //! page, and a loss of power can lose any of them.

@@ -1,8 +1,8 @@
 //! Finds the ready descriptors among those that goroutines wait for, as `epoll` does. `calls::poller` has the calls.
 //!
-//! An [`Interest`] is a descriptor with a direction: reading or writing. It is *armed* while a goroutine waits for it,
-//! and is reported once. A server can have thousands of idle connections, so a poll checks only the *candidates*: the
-//! interests that were just armed, and those whose TCP socket has changed since the last poll.
+//! An [`Interest`] is a descriptor with a direction: reading or writing. As with `EPOLLONESHOT`, it is armed when a
+//! goroutine waits for it, and is reported once. A server can have thousands of idle connections, so a poll checks only
+//! the interests that were just armed, and those whose TCP socket has changed since the last poll.
 
 use crate::errno::{Errno, SyscallResult};
 use crate::files::{Descriptor, Descriptors, Interest};

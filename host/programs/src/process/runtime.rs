@@ -1,7 +1,7 @@
 //! The settings by which the runtime of Go or Rust changes the results of its system calls. Each process has its own.
 //!
 //! A read of the virtual clock usually moves it a little, so that code seems to take time. Two settings make a read
-//! *free*: it then leaves the clock as it is.
+//! leave the clock as it is.
 
 use crate::clock::WALL;
 use crate::errno::Errno;
@@ -12,9 +12,11 @@ use crate::nanos::Nanos;
 pub(crate) struct Runtime {
     /// Whether it gets Linux's numbers of errors instead of those of WASI.
     pub(crate) has_linux_errors: bool,
-    /// Whether reads of the date are free. Loggers in Rust read it and timers do not, so logging changes no run.
-    pub(crate) has_free_date: bool,
-    /// Whether the next read is free, because Go's scheduler makes it only for a switch that raftbox has forced.
+    /// Whether reads of the date leave the clock as it is. Loggers in Rust read it and timers do not, so logging
+    /// changes no run.
+    pub(crate) peeks_at_date: bool,
+    /// Whether the next read leaves the clock as it is, because Go's scheduler makes it only for a switch that raftbox
+    /// has forced.
     pub(crate) is_switching: bool,
     /// The rights of the next file or folder that it creates, if it says so.
     pub(crate) create_mode: Option<u16>,
@@ -28,7 +30,7 @@ impl Runtime {
 
     /// Returns the time that a clock shows.
     pub(crate) fn read_clock(&mut self, kernel: &mut Kernel, clock: u32) -> Nanos {
-        let peeked = if self.has_free_date && clock == WALL { kernel.clock.peek(false) } else { None };
+        let peeked = if self.peeks_at_date && clock == WALL { kernel.clock.peek(false) } else { None };
         let now = match peeked {
             Some(now) => now,
             None if std::mem::take(&mut self.is_switching) => kernel.clock.now,

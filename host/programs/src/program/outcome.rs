@@ -1,7 +1,7 @@
 //! The result of running a program as a test: alone on one machine, with one seed.
 //!
 //! `Program::run` returns an [`Outcome`]. A test binary can have many tests, and its caller can run it several times
-//! for one seed, each *instance* with some of them. [`Outcome::add`] then combines the results.
+//! for one seed, each time with some of them. [`Outcome::add`] then combines the results.
 
 use crate::ending::Ending;
 use crate::files::WrittenFile;

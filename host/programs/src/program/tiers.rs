@@ -1,9 +1,9 @@
-//! Tiered compilation: starts a program with wasmtime's quick compiler, and *upgrades* it to faster code when that
+//! Tiered compilation: starts a program with wasmtime's quick compiler, and upgrades it to faster code when that
 //! pays.
 //!
 //! Optimising costs time for each byte of code, and saves time for each instruction that runs. So there is a number of
 //! instructions at which it breaks even: 3 billion for 1 MB of code. A search, which runs the program with many seeds,
-//! gives a *forecast* of its remaining work. The upgrade starts when that exceeds the break-even. Without a forecast,
+//! gives a forecast of its remaining work. The upgrade starts when that exceeds the break-even. Without a forecast,
 //! it starts when the program has run that many instructions, which at worst costs twice as much as the best choice.
 //!
 //! A Go program has a third tier. It begins [split](crate::split) into modules that later builds can reuse. That code

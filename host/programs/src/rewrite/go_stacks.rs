@@ -4,8 +4,8 @@
 //!
 //! - Goroutines have their stacks in memory. So the module exports the globals with its stack pointer and goroutine.
 //! - `net/http` and gRPC send a message later, or from another goroutine, when the user's call is no longer on the
-//!   stack. So each function that takes such a message first calls the *hook*, an import of the host. A replay that
-//!   explains a failure records the stack there. In an ordinary run, the hook does nothing.
+//!   stack. So each function that takes such a message first calls a hook that the module imports from the host. A
+//!   replay that explains a failure records the stack there. In an ordinary run, the hook does nothing.
 
 use raftbox_sim::engine::wasmtime::GO_REGISTERS;
 use wasm_encoder::reencode::{Reencode as _, RoundtripReencoder};

@@ -18,8 +18,8 @@
 //! A new call begins with part 0, so that one gets a test before the table. A jump can be direct only if it goes
 //! forward, because then the block before its target is still open.
 //!
-//! Go programs are far larger than the processor's caches. So *branch hints* tell the compiler which code to move out
-//! of the way: the table, and each `if` with a call, which grows the stack or panics.
+//! Go programs are far larger than the processor's caches. So branch hints tell the compiler which code to move out of
+//! the way: the table, and each `if` with a call, which grows the stack or panics.
 //!
 //! The rewrite changes no run, except where that depends on the count of instructions.
 

@@ -1,6 +1,6 @@
 //! Finds the source lines of an instruction in a Rust module, by its DWARF line tables.
 //!
-//! With inlining, one instruction has several *frames*: the inlined function, each function that it was inlined into,
+//! With inlining, one instruction has several frames: the inlined function, each function that it was inlined into,
 //! and the function that contains the instruction. `lower` uses them to tell the user's code from libraries.
 
 use super::origins::bare_name;

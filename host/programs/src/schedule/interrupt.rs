@@ -2,7 +2,7 @@
 //!
 //! A task calls the host at each *point*: before it uses a lock, a channel, an atomic value or the like, its *object*.
 //! Points suffice: a program without data races has no behaviour that needs an interruption anywhere else. A point is
-//! one visit of a *call site* in the code. Its [`PointId`] is the task, and the count of that task's points.
+//! one visit of a call site in the code. Its [`PointId`] is the task, and the count of that task's points.
 //!
 //! The seed's [`Strategy`] draws the interruptions, or the caller lists them. An interrupted task is *held* until the
 //! others wait. Or it is *late*: it continues after a delay, during which time passes.

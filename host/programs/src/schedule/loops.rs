@@ -4,13 +4,14 @@
 //! therefore reports each *round*: one counted step of a loop. `host/toolchain/go/loops.go` defines the rounds of Go.
 //! Those of a Rust thread are its futex waits and its *slices*, each a fixed number of atomic operations.
 //!
-//! Each instruction of a round adds 1 ns to the process's *debt*, and passing time pays it off. Once the debt exceeds
-//! the [head start](Schedule::head_start), the loop pauses for the excess, and other goroutines run meanwhile:
+//! Each instruction of a round costs 1 ns of CPU time, which the process owes until that much virtual time has passed.
+//! Once the owed time exceeds the [head start](Schedule::head_start), the loop pauses for the excess, and other
+//! goroutines run meanwhile:
 //!
 //! ```text
-//! instructions so far   debt        pause, with a head start of 20 s
+//! instructions so far   owed time   pause, with a head start of 20 s
 //! 19 billion            19 s        none
-//! 20.0003 billion       20.0003 s   0.3 ms, after which the debt is 20 s again
+//! 20.0003 billion       20.0003 s   0.3 ms, after which it owes 20 s again
 //! ```
 //!
 //! The user gets a warning with the source lines of the first paused loop.
@@ -41,10 +42,10 @@ pub(crate) struct Round {
     pub(crate) reads_clock: bool,
 }
 
-/// The time that a round adds to the debt.
+/// The time that a round adds to the owed time.
 struct Cost {
     nanos: Nanos,
-    /// The debt up to which the loop is not paused.
+    /// The owed time up to which the loop is not paused.
     head_start: Nanos,
     /// Whether users learn of a pause.
     is_reported: bool,
@@ -79,9 +80,9 @@ pub(crate) fn format_location(calls: &[String]) -> String {
 /// The loops of a process.
 #[derive(Debug, Default)]
 pub(crate) struct Loops {
-    /// The time that the process owed at the time `debt_at`.
-    debt: Nanos,
-    debt_at: Nanos,
+    /// The CPU time that the process owed at `last_round_at`.
+    owed_time: Nanos,
+    last_round_at: Nanos,
     /// The instructions since the last pause.
     work: u64,
     /// The state of release 0.1.4's rules, for its programs.
@@ -109,13 +110,13 @@ impl Loops {
         };
         let Some(cost) = cost else { return Pause { nanos: Nanos::ZERO, wants_location: false } };
 
-        // The time since the last round has paid off a part of the debt.
-        let unpaid = self.debt.saturating_sub(now - self.debt_at);
-        self.debt = (unpaid + cost.nanos).min(2 * cost.head_start);
-        self.debt_at = now;
+        // The time since the last round has paid off a part of the owed time.
+        let unpaid = self.owed_time.saturating_sub(now - self.last_round_at);
+        self.owed_time = (unpaid + cost.nanos).min(2 * cost.head_start);
+        self.last_round_at = now;
         self.work += work;
 
-        let excess = self.debt.saturating_sub(cost.head_start);
+        let excess = self.owed_time.saturating_sub(cost.head_start);
         let nanos =
             if self.work < WORK_BETWEEN_PAUSES { Nanos::ZERO } else { excess.min(Nanos::new(schedule.loop_pause)) };
         let wants_location = nanos > Nanos::ZERO && cost.is_reported && !self.has_warned;
@@ -150,7 +151,7 @@ impl Loops {
         let calls = self.calls.take()?;
         let outermost = std::mem::take(&mut self.outermost);
 
-        // A test can return before its debt is paid. Then the pause hits the package `testing`, which has no loop.
+        // A test can return while it still owes time. Then the pause hits the package `testing`, which has no loop.
         let is_end_of_test = calls.is_empty() && outermost.starts_with("testing.");
         self.has_warned = !is_end_of_test;
         if is_end_of_test {

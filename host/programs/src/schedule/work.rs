@@ -12,7 +12,7 @@
 //! refuel(10 unused)            10     10     below the reserve of 25, so the work is exhausted
 //! ```
 //!
-//! The used instructions also go to a *meter*, which decides when faster machine code pays.
+//! The used instructions are also reported to a callback, which decides when faster machine code pays.
 
 /// The most fuel that wasmtime gets at once. Reads of the clock refill it. So a program that never reads the clock
 /// counts as an endless loop after this many instructions, even with a higher limit: its own timeouts cannot work.
@@ -23,7 +23,7 @@ const RESERVE_SHARE: u64 = 10;
 const REPORTED_BATCH: u64 = 10_000_000;
 
 /// Receives the number of instructions that a process has run since the last call.
-type Meter = Box<dyn Fn(u64) + Send + Sync>;
+type InstructionCallback = Box<dyn Fn(u64) + Send + Sync>;
 
 /// The instructions that a program may run before it waits.
 pub(crate) struct Work {
@@ -35,21 +35,21 @@ pub(crate) struct Work {
     is_exhausted: bool,
     /// The instructions that were left at the last call of `lap`, unless the program has waited since.
     left_at_lap: Option<u64>,
-    meter: Option<Meter>,
-    /// The instructions that the meter has not received yet.
+    callback: Option<InstructionCallback>,
+    /// The instructions that the callback has not received yet.
     unreported: u64,
 }
 
 impl Work {
     pub(crate) fn new(limit: u64) -> Self {
-        Self { limit, left: limit, portion: 0, is_exhausted: false, left_at_lap: None, meter: None, unreported: 0 }
+        Self { limit, left: limit, portion: 0, is_exhausted: false, left_at_lap: None, callback: None, unreported: 0 }
     }
 
-    pub(crate) fn report_to(&mut self, meter: Meter) {
-        self.meter = Some(meter);
+    pub(crate) fn report_to(&mut self, callback: InstructionCallback) {
+        self.callback = Some(callback);
     }
 
-    /// Counts the used fuel for the meter. Call it once before wasmtime gets new fuel, and at the end.
+    /// Counts the used fuel for the callback. Call it once before wasmtime gets new fuel, and at the end.
     pub(crate) fn count_used(&mut self, unused_fuel: u64) {
         self.unreported += self.portion.saturating_sub(unused_fuel);
         if self.unreported >= REPORTED_BATCH {
@@ -59,8 +59,8 @@ impl Work {
 
     fn report(&mut self) {
         let count = std::mem::take(&mut self.unreported);
-        if let Some(meter) = &self.meter {
-            meter(count);
+        if let Some(callback) = &self.callback {
+            callback(count);
         }
     }
 

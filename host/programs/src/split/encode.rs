@@ -36,7 +36,7 @@ pub(crate) const DATA: &str = "raftbox data";
 /// The name under which the delta imports from the base.
 pub(crate) const BASE: &str = "raftbox base";
 
-/// The export with Go's table of functions, through which it makes indirect calls. A *slot* is an index in it.
+/// The export with Go's table of functions, through whose slots it makes indirect calls.
 pub(crate) const GO_TABLE: &str = "table";
 /// A copy of the base's original table. The delta copies functions from there to their slots in Go's table.
 const BASE_TABLE: &str = "original table";

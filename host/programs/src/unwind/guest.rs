@@ -1,6 +1,6 @@
 //! Finds the source lines of each call in a *guest*: a Raft node in Rust that was written for raftbox.
 //!
-//! Before a guest runs, raftbox checks and rewrites its module. That *admitted* module has no line tables, and its code
+//! Before a guest runs, raftbox checks and rewrites its module. The rewritten module has no line tables, and its code
 //! has moved. But it keeps the order of the functions, and that of the calls in each. So the third call of a function
 //! there has the lines of the third call in the original module. `unwind` looks up the frames of a stack by those.
 

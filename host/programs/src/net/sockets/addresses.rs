@@ -1,6 +1,6 @@
 //! Implements `bind`, `listen` and `connect` for the sockets that a program has created with Linux's `socket` call.
 //!
-//! Such a [`Socket`] begins without an address. These calls give it one, and create the *underlying* socket of `tcp` or
+//! Such a [`Socket`] begins without an address. These calls give it one, and create the underlying socket of `tcp` or
 //! `udp` that does its work. Its [`State`] has the id of that one. A [`Name`] is an address as the program sees it, and
 //! an [`Address`] has the IP address as one of the numbers in [`ip`].
 

@@ -76,7 +76,7 @@ pub(super) struct Connection {
     /// The bytes before this position were in flight at the last timeout, and count as lost. Each acknowledgement below
     /// it causes the retransmission of the next segment.
     lost_until: u64,
-    /// The position of the last *fast retransmission*, which fills a gap that the other end has reported.
+    /// The position of the last fast retransmission, which fills a gap that the other end has reported.
     fast_retransmitted: u64,
     /// The time of that fast retransmission.
     fast_retransmit_at: Nanos,

@@ -2,8 +2,8 @@
 //! send, and runs their timers.
 //!
 //! The machine calls `receive` for each arriving datagram, and `tick` when a timer is due. Before the program waits, it
-//! calls `take_datagrams`. A changed connection is only *marked* until then, and is *flushed* at that call: it builds
-//! its segments. A connection within this machine is flushed at once, so its other end sees each change immediately.
+//! calls `take_datagrams`. That call flushes each changed connection, which builds its segments only then. A connection
+//! within this machine is flushed at once, so its other end sees each change immediately.
 //!
 //! An arriving segment goes to the connection with its [`Route`], the addresses of both ends. Without one, it goes to
 //! a [`TimeWait`] entry, or else to a listener. If there is none either, it is answered with a reset.
