@@ -79,9 +79,9 @@ fn give_up(process: &mut NativeProcess, mistake: String) -> SyscallError {
 
 /// Notices a function of the adapter that hangs, which would otherwise look like servers that do not answer.
 ///
-/// A call is *overdue* if it has not returned [`GRACE`] after its deadline. Some SDKs are that late now and then, and
-/// the operation just has an unknown result. The client gives up only if that function has not succeeded for half of
-/// `settle`, the time after the faults, either. That is sooner than any checker demands a success.
+/// Some SDKs now and then return more than [`GRACE`] after the deadline. After such an overdue call, the operation just
+/// has an unknown result. The client gives up only if that function has not succeeded for half of `settle`, the time
+/// after the faults, either. That is sooner than any checker demands a success.
 pub(crate) struct Watchdog {
     started_at: Nanos,
     last_success_by_function: BTreeMap<&'static str, Nanos>,

@@ -9,7 +9,7 @@
 //!   the servers have converged. The optional rule `applied` finds the applied index in such a reply.
 //!
 //! There is one [`Job`] for each request of `admin`, and one for each polled server. The client's event loop calls
-//! [`BackgroundRequests::advance`] in each turn. The client is *idle* once its workload has ended.
+//! [`BackgroundRequests::advance`] in each turn. The client is idle once its workload has ended.
 //!
 //! The *operator* is the simulated administrator who changes the members, and the *roster* has the result. Each of the
 //! `quirks` keeps the behaviour of an old release for its saved runs.

@@ -3,9 +3,9 @@
 //! A run file has the client's configuration, but not its code. So the client must send and print exactly what it did
 //! in the release that saved the run. Each later change of its behaviour has a field in [`Quirks`], which turns it off.
 //!
-//! Three kinds of load occur below. In a *burst*, all workers race for one key. A *rush* is a longer phase with short
-//! pauses. A *reader* is an extra worker that only reads, at one server. The *operator* is the simulated administrator
-//! who changes the members.
+//! Three kinds of load occur below. In a *burst*, all workers race for one key. A load spike lasts longer, and has
+//! short pauses. A *reader* is an extra worker that only reads, at one server. The *operator* is the simulated
+//! administrator who changes the members.
 
 pub(crate) mod v0_1_2;
 
@@ -39,7 +39,7 @@ pub struct Quirks {
     pub(crate) admin_ignores_fault_window: bool,
 
     // Until release 0.1.4.
-    /// There is no reader at each server, and there are no rushes of operations.
+    /// There is no reader at each server, and there are no load spikes.
     pub(crate) no_readers: bool,
     /// Keys of Redis and etcd are deleted only if the user asks for that.
     pub(crate) no_default_deletes: bool,

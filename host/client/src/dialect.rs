@@ -1,7 +1,7 @@
 //! Adapts the built-in client to servers that deviate from the conventions of HTTP or Redis.
 //!
-//! The user's cluster file can add headers to each request, and can say what replies mean. Each of its *patterns* is an
-//! HTTP status, or a text that the reply contains. For example:
+//! The user's cluster file can add headers to each request, and can say what replies mean. Each pattern for a reply is
+//! an HTTP status, or a text that the reply contains. For example:
 //!
 //! ```text
 //! rejected = ["503", "not leader"]   these replies had no effect; by convention, 503 may have had one

@@ -1,7 +1,7 @@
 //! The extra checks for servers with the protocol of etcd.
 //!
-//! etcd numbers the changes of its store with *revisions*, and each reply has the current one. A *watch* streams the
-//! changes from some revision on, unless a *compaction* has discarded them. The client checks three properties itself:
+//! etcd numbers the changes of its store with *revisions*, and each reply has the current one. A watch streams the
+//! changes from some revision on, unless a compaction has discarded them. The client checks three properties itself:
 //!
 //! - `REVISIONS`: revisions never go back, and all replies agree on the change of each revision.
 //! - `WATCH`: a watch delivers each change once, in order.
@@ -9,7 +9,7 @@
 //!
 //! The workers pass their replies to [`Etcd::record_reply`]. The client's loop calls [`Etcd::advance`], which drives
 //! the watches and the transactions, and prints violations. [`Etcd::finish`] prints the remaining verdicts. A property
-//! that the run has hardly tested is *inconclusive*, and does not pass.
+//! that the run has hardly tested is inconclusive, and does not pass.
 //!
 //! | file | contents |
 //! |---|---|

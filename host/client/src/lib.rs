@@ -244,7 +244,7 @@ impl<'a> Client<'a> {
 
         // Stop at 99% of `settle`, so that the client can print the reason for a failure before the run ends.
         let deadline = START + self.run_info.heals_after + self.run_info.settle / 100 * 99;
-        // The client is *idle* once its operations have ended. It may still wait for the servers to converge.
+        // When its operations have ended, the idle client may still wait for the servers to converge.
         let mut idle_since = None;
 
         loop {
@@ -480,9 +480,9 @@ fn new_workload(config: &Config, run_info: &RunInfo, seed: u64) -> Box<dyn Gener
     match config.kind {
         // With `None` there are no workers, so this generator is never asked for an operation.
         Workload::Register | Workload::None => {
-            // Rushes are phases of high load. A client has them under the same conditions as readers.
-            let has_rushes = config.has_readers(run_info.servers.len());
-            Box::new(Registers::new(config, seed, run_info.first_number()).with_rushes(has_rushes))
+            // A client has load spikes under the same conditions as readers.
+            let has_load_spikes = config.has_readers(run_info.servers.len());
+            Box::new(Registers::new(config, seed, run_info.first_number()).with_load_spikes(has_load_spikes))
         }
         _ => Box::new(Collections::new(config, run_info, seed)),
     }

@@ -1,7 +1,7 @@
 //! Chooses the operations of the workload for a lock, and tracks who may hold it. `collections` calls it.
 //!
-//! Each attempt to acquire the lock uses a new number as its *owner*. A release is a compare-and-set that expects an
-//! owner. If an acquisition times out, it can still take effect at any later time. So the client keeps a list of all
+//! Each attempt to acquire the lock uses a new number as the lock's owner. A release is a compare-and-set that expects
+//! an owner. If an acquisition times out, it can still take effect at any later time. So the client keeps a list of all
 //! possible owners.
 //!
 //! After the faults, the lock must not be stuck. The client releases it for the possible owners in turn, until it

@@ -4,7 +4,7 @@
 //! a worker of its own, so it goes out at once, and joins the history like any other operation. When it has ended, the
 //! client prints its answer, such as `done` or `17`, for the simulator's scheduler.
 //!
-//! An order can *insist* on a result. It then has a longer timeout, and a failed read is retried.
+//! An order with `insists` has a longer timeout, and a failed read is retried.
 
 use crate::operation::{Action, Operation, Reply};
 use crate::report;

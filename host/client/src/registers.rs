@@ -4,8 +4,8 @@
 //! padding: `17xxxx`. During the faults, the operations are random, and two kinds of phases raise the load:
 //!
 //! - In a *burst*, all workers use one key almost without pauses. The first failure ends it.
-//! - A *rush* has short pauses, uses all keys, and outlasts a fault. So servers form batches, a follower soon needs a
-//!   snapshot, and a new leader gets writes at once.
+//! - A load spike has short pauses, uses all keys, and outlasts a fault. So servers form batches, a follower soon needs
+//!   a snapshot, and a new leader gets writes at once.
 //!
 //! When the cluster has healed, each [`FinalStep`] must succeed in turn.
 //!
@@ -28,17 +28,17 @@ const BURST_PAUSE: (Nanos, Nanos) = (Nanos::ZERO, Nanos::from_micros(200));
 const BURST_EVERY: u64 = 40;
 const BURST_OPERATIONS_PER_WORKER: u32 = 4;
 
-/// A rush begins after one of this many replies.
-const RUSH_EVERY: u64 = 80;
-/// A rush lasts for this many successes.
-const RUSH_SUCCESSES: u64 = 80;
-const RUSH_SPEEDUP_AFTER_SUCCESS: u64 = 20;
-const RUSH_SPEEDUP_AFTER_FAILURE: u64 = 2;
+/// A load spike begins after one of this many replies.
+const SPIKE_EVERY: u64 = 80;
+/// A load spike lasts for this many successes.
+const SPIKE_SUCCESSES: u64 = 80;
+const SPIKE_SPEEDUP_AFTER_SUCCESS: u64 = 20;
+const SPIKE_SPEEDUP_AFTER_FAILURE: u64 = 2;
 
 /// One of this many operations on a key with a value is a delete, if the servers have that request.
 const DELETE_EVERY: u64 = 6;
-/// One of this many operations on a quiet key changes it.
-const QUIET_CHANGE_EVERY: u64 = 12;
+/// One of this many operations on a cold key changes it.
+const COLD_KEY_CHANGE_EVERY: u64 = 12;
 
 /// The client suspects a misread reply only after this many impossible compare-and-sets have seemed to succeed.
 const IMPOSSIBLE_SUCCESSES_MIN: usize = 3;
@@ -123,7 +123,7 @@ pub(crate) struct Registers {
     worker_count: u32,
     has_cas: bool,
     has_delete: bool,
-    has_rushes: bool,
+    has_load_spikes: bool,
     /// Whether it chooses only reads, because the scenario decides the writes for now.
     is_held: bool,
     /// Turns some writes into compare-and-sets that reveal an operation that is applied twice.
@@ -147,8 +147,8 @@ pub(crate) struct Registers {
     burst_key: u32,
     /// Zero outside a burst.
     burst_operations_left: u32,
-    /// Zero outside a rush.
-    rush_successes_left: u64,
+    /// Zero outside a load spike.
+    spike_successes_left: u64,
     final_steps_done: u32,
 
     reads: Tally,
@@ -157,7 +157,7 @@ pub(crate) struct Registers {
     deletes: Tally,
     /// Whether a read of the probe key has succeeded.
     has_probed: bool,
-    /// Numbers that nobody writes. A compare-and-set that expects one is *impossible*: it must not succeed.
+    /// Numbers that nobody writes. An impossible compare-and-set expects one of them, so it must not succeed.
     unwritten_numbers: BTreeSet<u64>,
     /// The replies that claim success for impossible compare-and-sets, without digits and padding.
     impossible_cas_replies: Vec<String>,
@@ -179,7 +179,7 @@ impl Registers {
             worker_count: config.workers,
             has_cas: config.protocol.has_cas(),
             has_delete: config.dialect.delete.as_ref().is_some_and(|request| !request.is_empty()),
-            has_rushes: false,
+            has_load_spikes: false,
             is_held: false,
             traps: if has_traps { Traps::draw(seed, config.keys) } else { None },
             has_adapter: config.protocol.is_adapter() && !config.dialect.quirks.advises_answer_to_adapters,
@@ -192,7 +192,7 @@ impl Registers {
             failed_writes: vec![0; config.keys as usize],
             burst_key: 0,
             burst_operations_left: 0,
-            rush_successes_left: 0,
+            spike_successes_left: 0,
             final_steps_done: 0,
 
             reads: Tally::default(),
@@ -208,8 +208,8 @@ impl Registers {
         }
     }
 
-    pub(crate) fn with_rushes(self, has_rushes: bool) -> Self {
-        Self { has_rushes, ..self }
+    pub(crate) fn with_load_spikes(self, has_load_spikes: bool) -> Self {
+        Self { has_load_spikes, ..self }
     }
 
     fn newest_value(&self, key: u32) -> Option<u64> {
@@ -241,10 +241,10 @@ impl Registers {
         let can_delete = self.has_delete && known.newest.is_some();
         let roll = self.rng.below(16);
 
-        // With deletes, every third key is *quiet*: it rarely changes. Frequent writes would hide a wrong restore.
-        let is_quiet = self.has_delete && key % 3 == 2;
-        if is_quiet {
-            return if self.rng.below(QUIET_CHANGE_EVERY) > 0 {
+        // With deletes, every third key is cold: it rarely changes. Frequent writes would hide a wrong restore.
+        let is_cold = self.has_delete && key % 3 == 2;
+        if is_cold {
+            return if self.rng.below(COLD_KEY_CHANGE_EVERY) > 0 {
                 Action::Read
             } else if roll < 8 && can_delete {
                 Action::Delete
@@ -279,18 +279,18 @@ impl Registers {
         Action::Cas(unwritten, self.last_number)
     }
 
-    /// Begins or continues a rush after a reply. Returns the divisor of the next pause.
-    fn advance_rush(&mut self, has_failed: bool) -> u64 {
-        if self.rush_successes_left == 0 {
-            if self.has_rushes && self.rng.below(RUSH_EVERY) == 0 {
-                self.rush_successes_left = RUSH_SUCCESSES;
+    /// Begins or continues a load spike after a reply. Returns the divisor of the next pause.
+    fn advance_load_spike(&mut self, has_failed: bool) -> u64 {
+        if self.spike_successes_left == 0 {
+            if self.has_load_spikes && self.rng.below(SPIKE_EVERY) == 0 {
+                self.spike_successes_left = SPIKE_SUCCESSES;
             }
             1
         } else if has_failed {
-            RUSH_SPEEDUP_AFTER_FAILURE
+            SPIKE_SPEEDUP_AFTER_FAILURE
         } else {
-            self.rush_successes_left -= 1;
-            RUSH_SPEEDUP_AFTER_SUCCESS
+            self.spike_successes_left -= 1;
+            SPIKE_SPEEDUP_AFTER_SUCCESS
         }
     }
 
@@ -339,7 +339,7 @@ impl Registers {
         }
     }
 
-    /// Returns a *stuck* key: one that takes no writes, although key 0 does. It must take one at the end.
+    /// Returns a key that takes no writes, although key 0 does. It must take one at the end.
     fn stuck_key(&self) -> Option<u32> {
         let keeps_failing = |key: u32| self.failed_writes[key as usize] >= STUCK_AFTER_FAILURES;
         if !self.is_strict || keeps_failing(0) {
@@ -524,12 +524,12 @@ impl Generator for Registers {
 
         let bounds = if self.burst_operations_left > 0 { BURST_PAUSE } else { PAUSE };
         let duration = self.rng.duration_within(bounds);
-        let speedup = self.advance_rush(has_failed);
+        let speedup = self.advance_load_spike(has_failed);
         Pause { duration: duration / speedup, starts_burst }
     }
 
     fn reader_pause(&self, usual: Nanos) -> Nanos {
-        if self.rush_successes_left > 0 { usual / RUSH_SPEEDUP_AFTER_SUCCESS } else { usual }
+        if self.spike_successes_left > 0 { usual / SPIKE_SPEEDUP_AFTER_SUCCESS } else { usual }
     }
 
     fn allow_deletes(&mut self) {
@@ -539,7 +539,7 @@ impl Generator for Registers {
     fn hold(&mut self, is_held: bool) {
         self.is_held = is_held;
         if is_held {
-            self.rush_successes_left = 0;
+            self.spike_successes_left = 0;
         }
     }
 

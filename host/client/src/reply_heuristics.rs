@@ -100,7 +100,7 @@ pub(crate) fn failure_phrase(body: &str) -> String {
 
 /// Compares the replies that the client has counted as successes.
 ///
-/// The *form* of a reply is its text without the data. If one operation has two forms, one may really be a refusal.
+/// If the replies to one operation have two forms, apart from their data, one may really be a refusal.
 #[derive(Default)]
 pub(crate) struct SuccessForms {
     /// For the name of each operation, an example of each form.

@@ -21,7 +21,7 @@ pub(crate) struct RunInfo {
     pub(crate) client: u32,
     /// The number of clients, without the operator.
     pub(crate) clients: u64,
-    /// The servers that this client uses. A *server index* is an index into this list.
+    /// The servers that this client uses. Each server index refers to this list.
     pub(crate) servers: Vec<Host>,
     /// The time from the start of the run until the faults end.
     pub(crate) heals_after: Nanos,

@@ -2,7 +2,7 @@
 //!
 //! etcd numbers the changes of its store with *revisions*. The client learns of a change from the reply to its own
 //! write, from a read, or from an event of a watch. These arrive in any order. So a doubtful event of a watch waits
-//! here as a *suspicion*, with the text of its violation, until a reply proves it wrong:
+//! here, with the text of its violation, until a reply proves it wrong:
 //!
 //! ```text
 //! a watch jumps from revision 5 to 8      6 and 7 are suspected gaps: other programs' keys may have changed there

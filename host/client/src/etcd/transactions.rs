@@ -1,7 +1,7 @@
 //! Sends transactions to etcd, one at a time, and checks that each is atomic.
 //!
-//! Each client has its own *pair* of keys, such as `kt1a` and `kt1b`. A transaction reads both, and then sets both to
-//! one new value, deletes both, or leaves them. So each must read two keys with the same value and revision. That value
+//! Each client has its own pair of keys, such as `kt1a` and `kt1b`. A transaction reads both, and then sets both to one
+//! new value, deletes both, or leaves them. So each must read two keys with the same value and revision. That value
 //! must come from the previous transaction, or from an earlier one whose result is unknown:
 //!
 //! ```text

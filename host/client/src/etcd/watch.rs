@@ -4,9 +4,9 @@
 //! revision on, as one JSON message per line. A [`Watch`] stays at a random server for a while, and then connects
 //! again. The parent module drives it in each turn of the client.
 //!
-//! A watch can pass a revision without an event, because that revision may have changed a key outside the watch. Such
-//! a *gap* is a violation only if a change of the client's keys has that revision. The client may learn that later, so
-//! the [`RevisionLog`] keeps all gaps and changes, and compares them.
+//! A watch can pass a revision without an event, because that revision may have changed a key outside the watch. Such a
+//! gap is a violation only if a change of the client's keys has that revision. The client may learn that later, so the
+//! [`RevisionLog`] keeps all gaps and changes, and compares them.
 //!
 //! ```text
 //! next_revision   message             result
@@ -17,8 +17,8 @@
 //! 11              compacted at 20     the server has discarded 11 to 19, so they are no gaps
 //! ```
 //!
-//! Each transaction of the client changes a *pair* of keys, such as `kt1a` and `kt1b`, in one revision. Its other
-//! writes change one key. The checks under `is_strict` are off only in saved runs of old releases.
+//! Each transaction of the client changes a pair of keys, such as `kt1a` and `kt1b`, in one revision. Its other writes
+//! change one key. The checks under `is_strict` are off only in saved runs of old releases.
 
 #[cfg(test)]
 mod model;
@@ -44,7 +44,7 @@ const WATCHED_KEYS: Range<&str> = "k".."l";
 const RESUME_DISTANCE_MAX: u64 = 12;
 /// One of this many requests of such a watch also sends a `progress_request` at once.
 const PROGRESS_REQUEST_EVERY: u64 = 8;
-/// An event that arrives this long after the request counts as *live*: a new change, and not a replay of an old one.
+/// An event that arrives this long after the request counts as a live change, and not as a replay of an old one.
 const LIVE_AFTER: Nanos = Nanos::from_millis(200);
 /// The position of the status in `HTTP/1.1 200 OK`.
 const STATUS_BYTES: Range<usize> = 9..12;
