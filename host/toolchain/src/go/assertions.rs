@@ -2,7 +2,7 @@
 //!
 //! A build tag switches the SDK on. It then prints a line of JSON for the assertions that a run reaches. But it is also
 //! a failure if no run reaches an assertion. So the build finds the assertions in the sources, and adds a file that
-//! *declares* them: it prints a line with `"hit": false` for each when the program starts.
+//! declares them: it prints a line with `"hit": false` for each when the program starts.
 //!
 //! ```text
 //! source        assert.Sometimes(retries > 0, "a retry", nil)

@@ -7,7 +7,7 @@
 //! Only the compiler can tell whether these changes work. So the build tries them all, and withdraws those that fail:
 //!
 //! - If a package with a tap has errors, the build starts again without any taps.
-//! - If a package with files for Linux has errors, it *falls back* to its files for WASI.
+//! - If a package with files for Linux has errors, it falls back to its files for WASI.
 //!
 //! ```text
 //! app imports db, and db imports mmap. Both db and mmap have special files for Linux.

@@ -1,6 +1,6 @@
 //! Searches Go source text without a parser.
 //!
-//! A plain search would also match inside comments and strings. So callers search a *masked* copy, in which spaces
+//! A plain search would also match inside comments and strings. So callers search a masked copy, in which spaces
 //! replace the contents of both. An offset in that copy is valid in the original too:
 //!
 //! ```text

@@ -13,7 +13,7 @@
 //! test       -test.paniconexit0 -test.run=Vote -addr here -test.timeout=10m0s x
 //! ```
 //!
-//! Go does not know `-addr`. It is a *custom* flag, which the test must define. A *switch* is a boolean flag.
+//! Go does not know `-addr`. The test must define such a custom flag.
 
 use crate::compat::Quirks;
 use std::path::PathBuf;
@@ -36,8 +36,8 @@ const BUILD_VALUE_FLAGS: [&str; 15] = [
     "toolexec",
     "vet",
 ];
-/// The switches of the build.
-const BUILD_SWITCHES: [&str; 6] = ["a", "buildvcs", "modcacherw", "trimpath", "work", "x"];
+/// The boolean flags of the build.
+const BUILD_BOOL_FLAGS: [&str; 6] = ["a", "buildvcs", "modcacherw", "trimpath", "work", "x"];
 
 /// The flags of the test binary that take a value.
 const TEST_VALUE_FLAGS: [&str; 13] = [
@@ -55,8 +55,8 @@ const TEST_VALUE_FLAGS: [&str; 13] = [
     "shuffle",
     "skip",
 ];
-/// The switches of the test binary.
-const TEST_SWITCHES: [&str; 5] = ["benchmem", "failfast", "fullpath", "short", "v"];
+/// The boolean flags of the test binary.
+const TEST_BOOL_FLAGS: [&str; 5] = ["benchmem", "failfast", "fullpath", "short", "v"];
 
 /// The flags that raftbox handles itself. Each takes a value.
 const INTERCEPTED_FLAGS: [&str; 6] = ["C", "count", "covermode", "coverprofile", "overlay", "timeout"];
@@ -83,8 +83,8 @@ const REFUSED_FLAGS: [(&str, &str); 16] = [
     ("trace", "time is virtual here; run `go test` for traces"),
 ];
 /// The refused flags that are harmless if they are off, as in `-race=false`.
-const REFUSED_SWITCHES: [&str; 6] = ["artifacts", "asan", "c", "json", "msan", "race"];
-/// The values that turn a switch off.
+const REFUSED_BOOL_FLAGS: [&str; 6] = ["artifacts", "asan", "c", "json", "msan", "race"];
+/// The values that turn a boolean flag off.
 const FALSE_SPELLINGS: [&str; 6] = ["0", "f", "F", "false", "False", "FALSE"];
 
 /// The timeout of plain `go test`.
@@ -178,7 +178,7 @@ impl Flags {
     fn add_flag(&mut self, flag: &ParsedFlag<'_>) -> Result<(), String> {
         let ParsedFlag { name, value, words } = *flag;
         let is_off = value.is_some_and(|value| FALSE_SPELLINGS.contains(&value));
-        if is_off && REFUSED_SWITCHES.contains(&name) {
+        if is_off && REFUSED_BOOL_FLAGS.contains(&name) {
             return Ok(());
         }
         if let Some(reason) = refusal_reason(name) {
@@ -200,13 +200,13 @@ impl Flags {
             }
 
             (_, Some(value)) if BUILD_VALUE_FLAGS.contains(&name) => self.build.push(format!("-{name}={value}")),
-            _ if BUILD_SWITCHES.contains(&name) => self.build.extend_from_slice(words),
+            _ if BUILD_BOOL_FLAGS.contains(&name) => self.build.extend_from_slice(words),
 
             (_, Some(value)) if TEST_VALUE_FLAGS.contains(&name) => {
                 self.has_benchmarks |= name == "bench";
                 self.test.push(format!("-test.{name}={value}"));
             }
-            _ if TEST_SWITCHES.contains(&name) => {
+            _ if TEST_BOOL_FLAGS.contains(&name) => {
                 let value = value.unwrap_or("true");
                 self.is_verbose |= name == "v" && value != "false";
                 self.test.push(format!("-test.{name}={value}"));
@@ -300,14 +300,14 @@ fn refusal_reason(name: &str) -> Option<&'static str> {
 }
 
 fn is_custom(name: &str) -> bool {
-    let is_switch = name == "cover" || BUILD_SWITCHES.contains(&name) || TEST_SWITCHES.contains(&name);
-    !is_switch && !needs_value(name) && refusal_reason(name).is_none()
+    let is_bool_flag = name == "cover" || BUILD_BOOL_FLAGS.contains(&name) || TEST_BOOL_FLAGS.contains(&name);
+    !is_bool_flag && !needs_value(name) && refusal_reason(name).is_none()
 }
 
 /// Whether raftbox can leave a flag in `GOFLAGS` to Go's build. That includes each flag that raftbox does not know.
 pub(super) fn is_for_build(flag: &str) -> bool {
     let (name, _) = split_name_and_value(flag);
-    let is_for_test = TEST_VALUE_FLAGS.contains(&name) || TEST_SWITCHES.contains(&name);
+    let is_for_test = TEST_VALUE_FLAGS.contains(&name) || TEST_BOOL_FLAGS.contains(&name);
     !is_for_test && !INTERCEPTED_FLAGS.contains(&name) && refusal_reason(name).is_none()
 }
 

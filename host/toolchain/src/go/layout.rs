@@ -1,6 +1,6 @@
 //! Decides which arguments, files and environment a built Go program gets on the simulated machine.
 //!
-//! A *mount* shows a file or folder of the user's machine to the program. Sources are mounted under their real paths.
+//! A mount shows a file or folder of the user's machine to the program. Sources are mounted under their real paths.
 
 use super::flags::Flags;
 use crate::surroundings;

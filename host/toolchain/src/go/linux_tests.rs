@@ -9,7 +9,7 @@
 //! 2         disk_test.go                      success; the tests of epoll_test.go are reported as left out
 //! ```
 //!
-//! A *native* build, by plain Go for the user's machine, shows whether an error is the user's or a limit of raftbox.
+//! A native build with plain Go shows whether an error is the user's or a limit of raftbox.
 
 use super::code::BYTE_ORDER_MARK;
 use super::command::{BuildKind, NATIVE, run_go};

@@ -4,7 +4,7 @@
 //! Before each attempt to compile, `build` calls [`Toolchain::write_build_overlay`], which extends it with:
 //!
 //! - each package's source files for Linux, which Go would skip when it compiles for WASI;
-//! - *patches*, which adapt a few known modules to the simulator;
+//! - patches, which adapt a few known modules to the simulator;
 //! - *taps*, which make a Raft library report what each node does;
 //! - *failpoints*: the comments of gofail, turned into calls of the simulator;
 //! - a file that declares the assertions of the Antithesis SDK, including those that a run never reaches;

@@ -3,7 +3,7 @@
 //! Go selects the files of a package by platform, so `go list` runs three times. raftbox compiles for WASI, but
 //! prefers the files for Linux. The files for the user's own machine (`native`) show which tests a build leaves out.
 //!
-//! WASI, Linux and the user's machine are the three *systems* below.
+//! So there are three target systems: WASI, Linux and the user's machine.
 
 use super::Toolchain;
 use super::command::{LINUX, NATIVE, Platform, WASI, run_go};

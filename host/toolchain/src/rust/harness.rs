@@ -7,7 +7,7 @@
 //! each test is a group of its own. Every fifth seed puts all into one group, as `cargo test` does, so that they share
 //! their statics, ports and files.
 //!
-//! A test can end its instance with `exit(0)`. Such an *early exit* is neither a pass nor a failure. It must not hide
+//! A test can end its instance with `exit(0)`. Such an early exit is neither a pass nor a failure. It must not hide
 //! the other tests, so their group is split:
 //!
 //! ```text

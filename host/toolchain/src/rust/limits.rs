@@ -1,8 +1,8 @@
 //! Finds the dependencies and source lines of a Rust workspace that cannot work in raftbox, before the slow build.
 //!
 //! raftbox compiles to 32-bit WebAssembly, without C++, OpenSSL or epoll. C code needs the compiler zig. The build
-//! works around some of these *limits*. It *patches* crates such as tokio, by editing a copy, which works only for
-//! certain versions. It *empties* some crates with native code: it compiles an empty library in their place.
+//! works around some of these limits. It patches crates such as tokio, by editing a copy, which works only for certain
+//! versions. It empties some crates with native code, by compiling an empty library in their place.
 //!
 //! `Cargo::resolve` passes the output of `cargo tree --prefix=depth`, in which each line begins with its depth.
 //! For example, without a C compiler:

@@ -7,16 +7,16 @@
 //! | the user's `Cargo.lock` | the build uses |
 //! |---|---|
 //! | fits | that file |
-//! | does not fit | a *private* copy in the build folder, with as few updates as cargo finds |
+//! | does not fit | a private copy in the build folder, with as few updates as cargo finds |
 //! | is missing | a private file with the newest versions, but of patched crates the newest tested ones |
 //!
-//! A [`Draft`] becomes the private file, by one `cargo update` after another. A package whose requirement holds back
-//! such an update is a *holder*, and is updated first. For example:
+//! A [`Draft`] becomes the private file, by one `cargo update` after another. If a dependent's requirement forbids such
+//! an update, that dependent is updated first. For example:
 //!
 //! ```text
 //! cargo update tokio@1.50.0 --precise 1.55.1   fails: it needs mio 1.2, but signal-hook-mio 0.2.4 requires ~1.0
 //! cargo update tokio@1.50.0 --precise 1.51.0   the oldest version that works fails too
-//! cargo update signal-hook-mio@0.2.4           updates the holder that the error has named
+//! cargo update signal-hook-mio@0.2.4           updates the dependent that the error has named
 //! cargo update tokio@1.50.0 --precise 1.55.1   succeeds, and updates mio
 //! ```
 
@@ -171,14 +171,14 @@ impl Draft<'_> {
         let mut tried = BTreeSet::new();
         let mut refusals = Vec::new();
         let mut refused_names = BTreeSet::new();
-        let mut updated_holders = BTreeSet::new();
+        let mut updated_dependents = BTreeSet::new();
         while let Some(outdated) = self.outdated()?.into_iter().find(|outdated| !tried.contains(&outdated.release)) {
             tried.insert(outdated.release.clone());
 
             // Skip the dependencies of a package that could not be updated: if tokio stays old, its old mio needs no
             // error of its own.
             if !outdated.is_used_by(&refused_names)
-                && let Err(cause) = self.update_outdated(&outdated, &mut updated_holders)
+                && let Err(cause) = self.update_outdated(&outdated, &mut updated_dependents)
             {
                 refusals.push((outdated.release.clone(), cause));
                 refused_names.insert(outdated.release.name);
@@ -208,8 +208,8 @@ impl Draft<'_> {
         Ok(self.cargo.outdated(&tree))
     }
 
-    /// Updates a package to a tested version, and its holders if they forbid that. The error is the cause.
-    fn update_outdated(&self, outdated: &Outdated, updated_holders: &mut BTreeSet<Release>) -> Result<(), String> {
+    /// Updates a package to a tested version, and its dependents if they forbid that. The error is the cause.
+    fn update_outdated(&self, outdated: &Outdated, updated_dependents: &mut BTreeSet<Release>) -> Result<(), String> {
         let release = &outdated.release;
         if !self.packages().contains(release) {
             return Err("it comes from a path or from Git, not from a registry".into());
@@ -228,10 +228,11 @@ impl Draft<'_> {
             // only one try, so the outer loop ends.
             let before = self.packages();
             let mut has_progress = false;
-            for holder in named_packages(&errors.join("\n")) {
-                let is_untried =
-                    before.contains(&holder) && holder != *release && updated_holders.insert(holder.clone());
-                if is_untried && self.update(&holder, None).is_ok() && self.packages() != before {
+            for dependent in named_packages(&errors.join("\n")) {
+                let is_untried = before.contains(&dependent)
+                    && dependent != *release
+                    && updated_dependents.insert(dependent.clone());
+                if is_untried && self.update(&dependent, None).is_ok() && self.packages() != before {
                     has_progress = true;
                     break;
                 }
@@ -239,7 +240,7 @@ impl Draft<'_> {
             if !has_progress {
                 return Err(describe_conflict(errors.last().map_or("", String::as_str)));
             }
-            // The update of the holder can have replaced the outdated package too.
+            // The update of the dependent can have replaced the outdated package too.
             if !self.packages().contains(release) {
                 return Ok(());
             }
@@ -293,7 +294,7 @@ fn tested_versions(release: &Release, patch: &Patch) -> Vec<&'static str> {
     if is_compatible(oldest) && !is_compatible(newest) { vec![oldest] } else { vec![newest, oldest] }
 }
 
-/// Returns the packages that errors of cargo name, in their order. The holder is among them.
+/// Returns the packages that errors of cargo name, in their order. The dependent that forbids the update is among them.
 ///
 /// An error names one as in ``required by package `terminal v0.27.0` ``.
 fn named_packages(errors: &str) -> Vec<Release> {
@@ -309,10 +310,10 @@ fn describe_conflict(error: &str) -> String {
     let quoted_after = |words: &str| Some(error.split_once(words)?.1.split_once('`')?.0);
     let requirement = quoted_after("for the requirement `");
     match (requirement, quoted_after("required by package `")) {
-        (Some(requirement), Some(holder)) if error.contains("candidate versions found which didn't match") => {
+        (Some(requirement), Some(dependent)) if error.contains("candidate versions found which didn't match") => {
             // Cargo prints the path of a local package, whose manifest the user can edit.
-            let remedy = if holder.contains(" (/") { "Allow a newer version there" } else { "Update that crate" };
-            format!("{holder} requires `{requirement}`. {remedy}")
+            let remedy = if dependent.contains(" (/") { "Allow a newer version there" } else { "Update that crate" };
+            format!("{dependent} requires `{requirement}`. {remedy}")
         }
         _ => format!("cargo reports:\n{error}"),
     }

@@ -1,7 +1,7 @@
 //! Guesses whether a Rust test or build has failed because of a limit of raftbox, and not because of a bug.
 //!
 //! raftbox compiles to 32-bit WebAssembly, and lacks some system calls. So code that is correct on Linux can fail here.
-//! Each `diagnose_` function searches one kind of output for the symptoms of such a *limit*, and returns a sentence
+//! Each `diagnose_` function searches one kind of output for the symptoms of such a limit, and returns a sentence
 //! about it. `harness` and `Cargo::build` print that sentence after "perhaps no bug:". The failure remains a failure.
 //!
 //! Many messages also have ordinary causes, so the failed code must fit too:

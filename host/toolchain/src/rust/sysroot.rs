@@ -1,4 +1,4 @@
-//! Builds Rust's standard library for raftbox, as a *sysroot*: the folder that rustc's flag `--sysroot` names.
+//! Builds Rust's standard library for raftbox, as a folder for rustc's flag `--sysroot`.
 //!
 //! The library that rustup installs for WASI has neither threads nor unwinding. So raftbox copies its sources from the
 //! component `rust-src`, applies the [text edits](crate::edit_list) in `std.edits`, and compiles them. That happens

@@ -1,4 +1,4 @@
-//! Finds *wide* constants: values of `usize` or `isize` that need 64 bits, such as `1 << 32`. raftbox has only 32.
+//! Finds constants of `usize` or `isize` that are too wide: they need 64 bits, such as `1 << 32`. raftbox has only 32.
 //!
 //! rustc reports most of them, but only after it has built all dependencies, and it says nothing about a cast.
 //! So raftbox first searches the user's sources for those that consist of literals. It reads rustc's errors for the
