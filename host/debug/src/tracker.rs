@@ -1,7 +1,7 @@
 //! Follows the probes of a replay: counts its moments, and keeps the call stack of each task.
 //!
 //! A *probe* is a call of the debugger that `placement` has inserted into a program. Its number selects its [`Site`],
-//! which says what it means, and it passes three *operands*, such as the stack pointer. A *task* is a goroutine or a
+//! which says what it means, and it passes three operands, such as the stack pointer. A *task* is a goroutine or a
 //! thread. A *moment* is one execution of a statement's probe, counted over the whole run:
 //!
 //! ```text

@@ -1,4 +1,4 @@
-//! Finds the storage of a variable. DWARF describes it by a program for a small stack machine, an *expression*.
+//! Finds the storage of a variable. DWARF describes it by an expression for a small stack machine.
 //!
 //! An optimised variable has other expressions for other instructions, and none where it has no value. Its parts can
 //! also lie in different *locals*, the registers of WebAssembly.

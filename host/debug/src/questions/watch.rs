@@ -6,8 +6,8 @@
 //! A watch follows no address. It remembers the bytes that the expression has read, and evaluates the expression again
 //! when one of them changes. So it survives the growth of a map or of a vector.
 //!
-//! The variables of the expression are *pinned*: they keep the values that they have at the moment of the question. So
-//! `r.term` means the term of that one `r`, in whichever function it changes.
+//! The variables of the expression are pinned to the values that they have at the moment of the question. So `r.term`
+//! means the term of that one `r`, in whichever function it changes.
 
 use crate::answer::{NamedValue, Origin};
 use crate::dwarf::location::{Location, little_endian};
@@ -57,7 +57,7 @@ impl Pinned {
 
 /// A value that a watch has seen for the first time.
 #[derive(Clone)]
-pub(super) struct Sighting {
+pub(super) struct ObservedValue {
     pub(super) value: NamedValue,
     /// The statements that the writing task was in, the innermost first. There are none if it was in no code with
     /// probes.
@@ -68,21 +68,21 @@ pub(super) struct Sighting {
     pub(super) seen_after: Moment,
 }
 
-/// The values of an expression. The first sighting is no change.
+/// The values of an expression. The first value is no change.
 pub(super) struct Timeline {
     pub(super) origin: Origin,
-    pub(super) sightings: Vec<Sighting>,
+    pub(super) values: Vec<ObservedValue>,
 }
 
 impl Timeline {
     /// Adds a value if it is a new one. Of several that one statement writes, only the last counts.
-    pub(super) fn add(&mut self, sighting: Sighting) {
-        let has_same_writer = |last: &mut Sighting| !last.writers.is_empty() && last.writers == sighting.writers;
-        if self.sightings.last().is_some_and(|last| last.value != sighting.value) {
-            self.sightings.pop_if(has_same_writer);
+    pub(super) fn add(&mut self, observed: ObservedValue) {
+        let has_same_writer = |last: &mut ObservedValue| !last.writers.is_empty() && last.writers == observed.writers;
+        if self.values.last().is_some_and(|last| last.value != observed.value) {
+            self.values.pop_if(has_same_writer);
         }
-        if self.sightings.last().is_none_or(|last| last.value != sighting.value) {
-            self.sightings.push(sighting);
+        if self.values.last().is_none_or(|last| last.value != observed.value) {
+            self.values.push(observed);
         }
     }
 }
@@ -118,7 +118,7 @@ impl Watch {
         anchor: u64,
     ) -> Self {
         let origin = if *span.start() == Moment(0) { Origin::Process } else { Origin::Call };
-        let timeline = Timeline { origin, sightings: Vec::new() };
+        let timeline = Timeline { origin, values: Vec::new() };
         Self {
             pinned,
             depth,
@@ -196,7 +196,7 @@ impl Observer for Watch {
         let other_writer = other_writer.and_then(|task| paused.state.current_moments(task).next());
 
         let value = self.read_value(paused);
-        self.timeline.add(Sighting { value, writers, other_writer, seen_after: self.latest });
+        self.timeline.add(ObservedValue { value, writers, other_writer, seen_after: self.latest });
     }
 
     fn allocated(&mut self, process: u32, bytes: Range<u64>) {
@@ -206,7 +206,7 @@ impl Observer for Watch {
         if self.latest >= self.asked_at {
             self.is_done = true;
         } else {
-            self.timeline = Timeline { origin: Origin::Allocation, sightings: Vec::new() };
+            self.timeline = Timeline { origin: Origin::Allocation, values: Vec::new() };
             self.watched = None;
         }
     }

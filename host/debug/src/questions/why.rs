@@ -2,10 +2,10 @@
 //!
 //! The program has a *probe* before each statement: an inserted call to the debugger. A [`Moment`] is one execution of
 //! a probe, and the *trace* lists all moments of the run. Runs are deterministic, so a replay can look at any
-//! earlier moment. The result is a [`Timeline`] of *sightings*: each new value, with the statement that wrote it.
+//! earlier moment. The result is a [`Timeline`]: each new value, with the statement that wrote it.
 //!
 //! ```text
-//! moment  next statement   `n` before it   sighting
+//! moment  next statement   `n` before it   timeline
 //!   40    n += 1           3               3, the first value
 //!   41    print(n)         4               4, written at moment 40
 //!   42    return n         4               none: it has not changed
@@ -18,11 +18,11 @@
 //! | is a variable of the call, or a part of one | evaluates it at each statement of that call |
 //! | lies behind a pointer, or is global | [watches](super::watch) the memory of the whole process |
 //!
-//! For a watch, the variables of the expression are *pinned*: they keep their values from the moment of the question.
-//! So `r.term` means the term of that one `r`, in whichever function it changes.
+//! For a watch, the variables of the expression are pinned to their values at the moment of the question. So `r.term`
+//! means the term of that one `r`, in whichever function it changes.
 
 use super::Focus;
-use super::watch::{Pinned, Sighting, Timeline, Watch};
+use super::watch::{ObservedValue, Pinned, Timeline, Watch};
 use crate::answer::{Change, History, NamedValue, Origin};
 use crate::code::Language;
 use crate::dwarf::EntryId;
@@ -62,15 +62,15 @@ impl Session {
     /// # Errors
     /// If the expression is wrong, or has no value at that moment.
     pub fn why(&self, moment: Moment, expression: &Expression, focus: Focus, most: usize) -> Result<History> {
-        let (value, Timeline { origin, sightings }) = self.timeline(moment, expression, focus, moment)?;
-        let Some((first, changes)) = sightings.split_first() else {
+        let (value, Timeline { origin, values }) = self.timeline(moment, expression, focus, moment)?;
+        let Some((first, changes)) = values.split_first() else {
             return Err(Error::Unable(format!("the debugger has seen no value of `{}`", expression.text)));
         };
         Ok(History {
             position: self.position(moment),
             value,
             change_count: changes.len(),
-            changes: changes.iter().rev().take(most).map(|sighting| self.describe_change(sighting)).collect(),
+            changes: changes.iter().rev().take(most).map(|observed| self.describe_change(observed)).collect(),
             origin,
             first: self.describe_change(first),
         })
@@ -87,25 +87,25 @@ impl Session {
         let last = moments_of_process.next_back().map_or(moment, |(last, _)| last);
         let (_, timeline) = self.timeline(moment, expression, focus, last)?;
 
-        // The first sighting is no change. Code without probes has no statement, so take the last moment before it.
-        let writer = |sighting: &Sighting| sighting.writers.first().copied().unwrap_or(sighting.seen_after);
-        let mut moments = Vec::from_iter(timeline.sightings.iter().skip(1).map(writer));
+        // The first value is no change. Code without probes has no statement, so take the last moment before it.
+        let writer = |observed: &ObservedValue| observed.writers.first().copied().unwrap_or(observed.seen_after);
+        let mut moments = Vec::from_iter(timeline.values.iter().skip(1).map(writer));
         moments.sort_unstable();
         Ok(moments)
     }
 
-    fn describe_change(&self, sighting: &Sighting) -> Change {
+    fn describe_change(&self, observed: &ObservedValue) -> Change {
         // One moment stands for several calls if the compiler has inlined them.
-        let calls = sighting.writers.iter().flat_map(|moment| {
+        let calls = observed.writers.iter().flat_map(|moment| {
             let (image, statement) = self.statement(*moment);
             image.inlined_calls(statement)
         });
         Change {
-            value: sighting.value.clone(),
-            writer: sighting.writers.first().map(|moment| self.position(*moment)),
+            value: observed.value.clone(),
+            writer: observed.writers.first().map(|moment| self.position(*moment)),
             callers: calls.skip(1).collect(),
-            other_writer: sighting.other_writer.map(|moment| self.position(moment)),
-            seen_after: sighting.seen_after,
+            other_writer: observed.other_writer.map(|moment| self.position(moment)),
+            seen_after: observed.seen_after,
         }
     }
 
@@ -138,7 +138,7 @@ impl Session {
 
                 // A new frame still has the bytes of earlier calls, so the value before the first change is garbage.
                 if owner.is_some()
-                    && let [first, _, ..] = &mut timeline.sightings[..]
+                    && let [first, _, ..] = &mut timeline.values[..]
                 {
                     first.value.value = None;
                     first.value.missing = Some(Missing::NotYetSet.to_string());
@@ -183,13 +183,13 @@ impl Session {
         })?;
 
         // The previous statement has written each value. At the first statement, the value comes from the caller.
-        let mut timeline = Timeline { origin: Origin::Call, sightings: Vec::new() };
+        let mut timeline = Timeline { origin: Origin::Call, values: Vec::new() };
         for (index, seen) in values.into_iter().enumerate() {
             let Some((value, callers)) = seen else { continue };
             let previous_statement = moments[..index].last().copied();
             let writers = Vec::from_iter(previous_statement.into_iter().chain(callers));
             let seen_after = writers.first().copied().unwrap_or(call.first);
-            timeline.add(Sighting { value, writers, other_writer: None, seen_after });
+            timeline.add(ObservedValue { value, writers, other_writer: None, seen_after });
         }
         Ok(timeline)
     }

@@ -1,7 +1,7 @@
 //! Writes a value of a paused program on one line, as the source of its language would.
 //!
 //! A value is a [`Place`], an address with a type. Its [`Shape`] says whether it is a number, a list, a map or a
-//! struct. The *depth* limits the levels of its parts:
+//! struct. The depth limits the levels of its parts:
 //!
 //! ```text
 //! depth   Rust                                     Go
