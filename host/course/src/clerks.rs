@@ -259,8 +259,8 @@ impl Clerks {
         }
     }
 
-    /// Puts a counterexample into words, and returns them with the number of the cluster. The *culprit* is the
-    /// operation with the wrong answer.
+    /// Puts a counterexample into words, and returns them with the number of the cluster. It blames the operation with
+    /// the wrong answer.
     fn account(
         &self,
         found: &Counterexample,

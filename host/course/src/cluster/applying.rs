@@ -15,7 +15,7 @@
 //! cannot follow the messages, it lowers [`ApplyChecks`] instead of blaming the student.
 //!
 //! A step adds a *line* of text to the journal, and *notes* for raftbox's *judge* of Raft. The *account* of a violation
-//! quotes earlier lines as *evidence*, and names a *place* in the student's code.
+//! quotes earlier lines as evidence, and names a *place* in the student's code.
 
 use super::LabCluster;
 use super::server::{LabService, SnapshotStep, WaitingSend};

@@ -4,7 +4,7 @@
 //! announces a winner. So a server counts as the leader from its first step that only a leader may take.
 //!
 //! Each step adds a *line* of text to the journal. It also adds *notes* about the server's state, which raftbox's
-//! general *judge* of Raft checks. If a step *fails* a rule, earlier lines are the *evidence*, and `place` is in the
+//! general *judge* of Raft checks. If a step fails a rule, earlier lines are the evidence, and `place` is in the
 //! student's code. A [`Tip`] is the last entry of a log, and stands for that log. Below [`Level::Logs`], raftbox has
 //! given up on following the logs. `saved` is the size and the hash of the state in a server's persister.
 

@@ -1,7 +1,7 @@
 //! Counts the elections, rejections and waits in a student's Raft, so that `diagnosis` can explain a lack of progress.
 //!
 //! `LabCluster` calls [`ProgressStats`] for each request, reply and election. A fault excuses a cluster that makes no
-//! progress, so most counts begin anew at each fault. The *tester* is the course's own test code. Its *cleanup* after a
+//! progress, so most counts begin anew at each fault. The *tester* is the course's own test code. Its cleanup after a
 //! test stops all servers, which looks like faults too. A `place` is a line in the student's code.
 
 use super::rpcs::{RpcKind, RpcRequest};

@@ -17,8 +17,8 @@
 //! The lower bound is the server's `acknowledged`, and the upper one is [`LabCluster::can_have`]. Its `log` is the
 //! probable log, which the journal's *notes* report to raftbox's *judge* of Raft.
 //!
-//! A step that is surely wrong *fails* a rule, at a `place` in the student's code. One that can be harmless is only
-//! *suspicious*, and may explain a later failure. Below [`Level::Logs`], the watcher has given up on logs. `numbering`
+//! A step that is surely wrong fails a rule, at a `place` in the student's code. One that can be harmless is only
+//! suspicious, and may explain a later failure. Below [`Level::Logs`], the watcher has given up on logs. `numbering`
 //! converts the lab's indexes to the paper's. Until it is confirmed, `fail_on_indexes` gives up instead of failing.
 //! `saved` is always the size and the hash of the state in a server's persister.
 

@@ -1,8 +1,8 @@
 //! Follows each snapshot in a student's Raft, from the *service* that takes it to the servers that install it.
 //!
 //! No rule judges these steps. But if a server later lacks an entry, the explanation for the student names the snapshot
-//! as a *suspect*: the probable cause. So each server keeps the [`JournalLine`], the line of text, of its last
-//! snapshots. The *origin* of a snapshot is the step in which it was first taken, or first sent wrongly.
+//! as the probable cause. So each server keeps the [`JournalLine`], the line of text, of its last snapshots. The
+//! *origin* of a snapshot is the step in which it was first taken, or first sent wrongly.
 
 use super::LabCluster;
 use super::rpcs::{PersistedState, RpcRequest, RunningHandler};

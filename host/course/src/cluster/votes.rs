@@ -1,7 +1,7 @@
 //! The candidates, votes and winners of each term in a student's Raft. `elections.rs` fills these in from the RPCs.
 //!
 //! Each comes with the [`JournalLine`] that describes its step to the student. If an election breaks a rule, those
-//! lines are the *evidence*. A line is *suspected* if its step is the probable cause.
+//! lines are the evidence. The line of the probable cause is marked as suspected.
 
 use crate::journal::JournalLine;
 use crate::logs::Tip;
