@@ -203,8 +203,9 @@ mod tests {
 
     #[test]
     fn taken_names_go_with_their_comments_and_imports() {
-        let text = "//go:build x\n\npackage a\n\nimport (\n\tone \"a/b\"\n\t\"a/two\"\n)\n\nconst (\n\tA = iota // (\n\tB\n)\n\n\
-                    //go:nosplit\nfunc A2(\n\tx int,\n) {\nagain:\n\tone.F()\n}\n\nfunc (t *T) A() { two.F(\"one.\") }\n";
+        let text = "//go:build x\n\npackage a\n\nimport (\n\tone \"a/b\"\n\t\"a/two\"\n)\n\n\
+                    const (\n\tA = iota // (\n\tB\n)\n\n//go:nosplit\n\
+                    func A2(\n\tx int,\n) {\nagain:\n\tone.F()\n}\n\nfunc (t *T) A() { two.F(\"one.\") }\n";
         let code = masked(text);
         let all = declarations::split(text, &code);
         let expected = "package syscall\n\nimport _ \"unsafe\"\nimport \"a/two\"\n\nconst (\n\t_ = iota // (\n\tB\n)\n\n\
