@@ -65,7 +65,7 @@ pub struct Expectations {
 /// neither a failure nor a success.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NotApplicable {
-    /// What the nodes lack, followed by the facts.
+    /// The feature that the nodes lack, followed by the facts.
     pub reason: String,
 }
 

@@ -62,7 +62,7 @@ struct HostState {
     /// The version of the simulated machine.
     #[serde(default = "version_before_numbering")]
     version: Version,
-    /// What the programs have seen of the host's file system, except for the contents of files.
+    /// The parts of the host's file system that the programs have seen, without the contents of files.
     machine: Recording,
     /// The files that the programs read, with their sizes. Their contents follow.
     files: Vec<(PathBuf, usize)>,

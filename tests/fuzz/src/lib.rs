@@ -1,4 +1,4 @@
-//! What the fuzz targets in `bin` share: their first inputs, and gzip.
+//! Helpers of the fuzz targets in `bin`, for their first inputs and for gzip.
 //!
 //! libFuzzer mutates the inputs in a folder, the corpus. No corpus is committed. Instead, each target fills its folder
 //! when it starts: from the files of releases, from the manual, and from the string literals of unit tests.

@@ -1,4 +1,4 @@
-//! What raftbox has inferred about one server of a student's Raft, and about the *service* that reads its `applyCh`.
+//! The inferred state of one server of a student's Raft, and of the *service* that reads its `applyCh`.
 //!
 //! raftbox sees only RPCs, which do not show a server's state exactly. So there are three logs: the server must have
 //! `acknowledged`, probably has `log`, and can have any log that `received` or `snapshot_log` allows. Rules use the

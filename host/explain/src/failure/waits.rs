@@ -22,7 +22,7 @@ const WITHOUT_TIMEOUT: [&str; 4] = ["time.Sleep", "runtime.chan", "sync.", "net.
 /// The prefixes of Go's calls that open a connection.
 const DIALS: [&str; 2] = ["net.Dial", "net.(*Dialer)"];
 
-/// What a thread has done between the two samples. The most unusual kind comes first.
+/// The activity of a thread between the two samples. The most unusual kind comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum WaitKind {
     /// It is still without a connection.

@@ -51,7 +51,7 @@ struct OpenOperation {
     is_counted: bool,
 }
 
-/// What has happened since the last progress line.
+/// The results of the clients' operations since the last progress line.
 #[derive(Clone, Copy, Debug, Default)]
 struct Progress {
     acknowledged: u64,

@@ -44,7 +44,7 @@ struct Period {
     led_term: u64,
 }
 
-/// What is known about the messages so far. A link is the pair of its sender and its receiver.
+/// The known state of the messages so far. A link is the pair of its sender and its receiver.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Messages {
     /// The number of the next message on each link.
