@@ -354,7 +354,8 @@ pub fn follow_disks<T>(nodes: &mut [T], state_of: impl Fn(&mut T) -> &mut Node, 
     match *fault {
         DiskFault::Swapped { with } => {
             let Ok([one, other]) = nodes.get_disjoint_mut([node_index(*node), node_index(with)]) else { return };
-            let (one, other) = (state_of(one), state_of(other));
+            let one = state_of(one);
+            let other = state_of(other);
             if !one.state.is_up() && !other.state.is_up() {
                 std::mem::swap(&mut one.hard, &mut other.hard);
                 std::mem::swap(&mut one.log, &mut other.log);

@@ -217,7 +217,9 @@ mod tests {
             let all: Vec<_> = (0..peeks).flat_map(|_| [clock.peek(false), clock.peek(true)]).collect();
             (all, clock.read(Nanos::new(2_000)), clock.peek(false))
         };
-        let (none, all, more) = (after(0), after(PEEK_LEAD_MAX.as_nanos()), after(PEEK_LEAD_MAX.as_nanos() + 1));
+        let none = after(0);
+        let all = after(PEEK_LEAD_MAX.as_nanos());
+        let more = after(PEEK_LEAD_MAX.as_nanos() + 1);
         assert_eq!(all.0[..4], [START, START, START + Nanos::new(1), START + Nanos::new(1)].map(Some));
         assert!((none.1, none.2) == (all.1, all.2) && all.2 > *all.0.last().unwrap());
         assert_eq!(more.0.iter().filter(|peek| peek.is_none()).count(), 1, "a loop must let time pass");

@@ -114,7 +114,8 @@ mod tests {
 
     fn printed_lesson(answers: Option<&str>) -> String {
         let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/released/0.1.3/lesson.toml");
-        let (mut out, environment) = (anstream::StripStream::new(Vec::new()), Environment::default());
+        let mut out = anstream::StripStream::new(Vec::new());
+        let environment = Environment::default();
         let mut lines = answers.map(str::as_bytes);
         let answers = lines.as_mut().map(|lines| lines as &mut dyn BufRead);
         assert_eq!(teach(file, &environment, answers, &mut out).unwrap(), exit_code::SUCCESS);

@@ -66,7 +66,8 @@ mod tests {
     fn only_tests_of_the_same_command_make_up_for_a_program_without_any() {
         // Each search has the ID of its command, and the number of tests that it ran. Exit code 3 means "no result".
         let search = |invocation: &str, ran| {
-            let (invocation, scope) = (Some(invocation.into()), count::scope(&Census::of(ran)));
+            let invocation = Some(invocation.into());
+            let scope = count::scope(&Census::of(ran));
             Summary::from_failures(About { tested: Tested::Test, invocation, scope, ..About::default() }, 1, [])
         };
         assert_eq!(["a", "b"].map(|other| exit_code(&[search("a", 1), search(other, 0)])), [0, 3]);
