@@ -77,7 +77,7 @@ fn report_error(error: &Error, err: &mut dyn Write) -> u8 {
     }
 }
 
-/// Returns the definition of each command, from which a test generates the tables of docs/commands.md.
+/// Returns the definition of each command, from which a test generates the tables of docs/reference/commands.md.
 #[doc(hidden)]
 #[must_use]
 pub fn definitions() -> Vec<clap::Command> {

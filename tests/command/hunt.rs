@@ -78,7 +78,7 @@ fn a_full_disk_hides_no_verdict_and_the_error_names_the_file() {
 #[test]
 fn a_node_without_notes_gets_a_hint_and_the_built_in_one_does_not() {
     // *Notes* are the reports of a node about its state, which the checkers need. `mute.wasm` makes none.
-    let (folder, hint) = (Folder::new(), "\"Notes\" in docs/guests.md");
+    let (folder, hint) = (Folder::new(), "\"Notes\" in docs/reference/guests.md");
     folder.write("mute.wasm", raftbox_test_support::hostile::guest("", "", "", ""));
     for line in ["run calm --for=1s", "hunt calm --for=1s --seeds=0..1"] {
         assert!(!folder.command(line).0.contains(hint));

@@ -1,4 +1,4 @@
-//! Tests `raftbox lesson` with a teacher's own lesson: the example in `docs/page.md`, and mistakes in it.
+//! Tests `raftbox lesson` with a teacher's own lesson: the example in `docs/learn/lessons.md`, and mistakes in it.
 //!
 //! A lesson explains a run in *beats*: sentences about one moment each, with facts that must hold then. Its *goal* is a
 //! task for the student. In the example, the leader S1 commits x=1, is cut off at 400 ms, and then cannot commit x=2.
@@ -13,7 +13,7 @@ use raftbox_test_support::manual::toml_blocks;
 /// Returns a TOML block of the manual: 0 is the scenario, 1 the lesson without the comment that names its file, and 2
 /// its goal.
 fn block(place: usize) -> String {
-    toml_blocks(include_str!("../../docs/page.md"))[place].trim_start_matches("# my.toml\n").to_owned()
+    toml_blocks(include_str!("../../docs/learn/lessons.md"))[place].trim_start_matches("# my.toml\n").to_owned()
 }
 
 /// Runs the example of the manual, with a change of the lesson.

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `api` | each documented item has its types and traits, each enum its variants, and each struct its fields |
 //! | `items` | the paths of earlier releases lead to their items |
-//! | `program` | a program as README, rustdoc and docs/guests.md show it |
+//! | `program` | a program as README, rustdoc and docs/reference/guests.md show it |
 //! | `files` | run files, links, ledgers and lessons |
 //! | `clusters` | saved runs of programs |
 //! | `failures` | the digests of runs that fail, with their accounts |

@@ -1,5 +1,5 @@
-//! Programs as users of earlier releases wrote them, after the examples of README, rustdoc and docs/guests.md. They
-//! must still compile and pass, with their old import paths.
+//! Programs as users of earlier releases wrote them, after the examples of README, rustdoc and
+//! docs/reference/guests.md. They must still compile and pass, with their old import paths.
 //!
 //! A *guest* is a node that the simulator runs. A *campaign* runs a scenario with many seeds, and checks the properties
 //! of Raft.

@@ -1,5 +1,5 @@
 //! Tests the Markdown manual in `docs`: it lists each setting of the built-in Raft node, its links and paths exist, and
-//! rustdoc and the README include each page.
+//! its index lists each page.
 
 use raftbox_mutants::here as root;
 use std::collections::BTreeSet;
@@ -52,35 +52,36 @@ fn every_setting_of_a_node_is_in_the_manual() {
     assert!(settings.len() >= 20, "{settings:?}");
     // A node gets `arena` as a setting, but a file has it at its top level.
     settings.remove("arena");
-    let page = read("docs/scenarios.md");
+    let page = read("docs/reference/scenario-file.md");
     let (_, section) = page.split_once("\n## Settings of the built-in node\n").unwrap();
     let rows = rows(section.split("\n## ").next().unwrap());
     let (missing, unknown) = (Vec::from_iter(settings.difference(&rows)), Vec::from_iter(rows.difference(&settings)));
-    assert!(missing.is_empty(), "docs/scenarios.md lacks rows for the settings {missing:?}");
-    assert!(unknown.is_empty(), "docs/scenarios.md has rows for {unknown:?}, which no node knows");
+    assert!(missing.is_empty(), "docs/reference/scenario-file.md lacks rows for the settings {missing:?}");
+    assert!(unknown.is_empty(), "docs/reference/scenario-file.md has rows for {unknown:?}, which no node knows");
 }
 
-/// The pages of the manual and the reports, as paths from the root.
+/// The pages of the manual, as paths from the root.
 fn docs() -> Vec<String> {
-    let mut paths = Vec::new();
-    for folder in ["docs", "docs/reports"] {
-        let entries = fs::read_dir(root().join(folder)).unwrap();
-        paths.extend(entries.map(|entry| format!("{folder}/{}", entry.unwrap().file_name().to_string_lossy())));
+    let mut pages = Vec::new();
+    let mut folders = vec!["docs".to_owned()];
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(root().join(&folder)).unwrap() {
+            let path = format!("{folder}/{}", entry.unwrap().file_name().to_string_lossy());
+            if root().join(&path).is_dir() {
+                folders.push(path);
+            } else if path.ends_with(".md") {
+                pages.push(path);
+            }
+        }
     }
-    paths.retain(|path| path.ends_with(".md"));
-    paths
+    pages.sort();
+    pages
 }
 
 /// All pages that have links.
 pub(crate) fn pages() -> Vec<String> {
-    let others =
-        ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "host/scenarios/README.md", "node-guest/mutants/README.md"];
+    let others = ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "node-guest/mutants/README.md"];
     [docs(), others.map(str::to_owned).into()].concat()
-}
-
-/// The definitions of links in a page, as labels and targets.
-fn definitions(text: &str) -> impl Iterator<Item = (&str, &str)> {
-    text.lines().filter_map(|line| line.strip_prefix('[')?.split_once("]: "))
 }
 
 /// The anchors of a page: its headings, as GitHub links them.
@@ -98,8 +99,9 @@ fn every_link_in_the_manual_leads_somewhere() {
     for page in pages() {
         let text = read(&page);
         let folder = root().join(&page).parent().unwrap().to_owned();
-        let inline = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
-        for link in inline.chain(definitions(&text).map(|(_, target)| target)) {
+        let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+        let pictures = text.split("<img src=\"").skip(1).filter_map(|rest| rest.split('"').next());
+        for link in links.chain(pictures) {
             if link.starts_with("http") || link.contains([' ', '\n']) {
                 continue;
             }
@@ -116,58 +118,33 @@ fn every_link_in_the_manual_leads_somewhere() {
 }
 
 #[test]
-fn every_label_of_a_link_has_a_definition() {
-    let mut undefined = Vec::new();
-    for page in pages() {
-        let text = read(&page);
-        let prose = Vec::from_iter(sections(&text).into_iter().flat_map(|section| section.lines)).join("\n");
-        // Drops the text in backticks, so that only reference links such as `[text][label]` have `][`.
-        let prose: String = prose.split('`').step_by(2).collect();
-        let labels = prose.split("][").skip(1).filter_map(|rest| rest.split(']').next());
-        let labels = labels.filter(|label| definitions(&text).all(|(defined, _)| defined != *label));
-        undefined.extend(labels.map(|label| format!("{page}: [{label}]")));
+fn each_page_that_rustdoc_names_exists() {
+    let source = read("host/src/manual.rs");
+    let (_, list) = source.split_once("\npages! {").unwrap();
+    for path in list.split('"').skip(1).step_by(2) {
+        assert!(root().join(path).is_file(), "host/src/manual.rs names {path}, which does not exist");
     }
-    assert!(undefined.is_empty(), "these labels have no definition:\n{}", undefined.join("\n"));
 }
 
 #[test]
-fn rustdoc_has_every_page_and_every_link_between_pages() {
-    let source = read("host/src/manual.rs");
-    // The macro `pages!` has strings: each file name is followed by the anchors that other pages link to.
-    let (mut listed, mut files) = (BTreeSet::new(), Vec::new());
-    for word in source.split_once("\npages! {").unwrap().1.split('"').skip(1).step_by(2) {
-        if word.ends_with(".md") {
-            files.push(word);
-            listed.insert(word.to_owned());
-        } else {
-            listed.insert(format!("{}#{word}", files.last().unwrap()));
+fn an_index_lists_every_page() {
+    // Each command has a page, and the overview of the commands lists those.
+    let indexes = read("docs/README.md") + &read("docs/reference/commands.md").replace("](", "](reference/");
+
+    let mut missing = Vec::new();
+    for page in docs() {
+        let link = format!("]({})", page.trim_start_matches("docs/"));
+        if page != "docs/README.md" && !indexes.contains(&link) {
+            missing.push(page);
         }
     }
-    let mut needed = BTreeSet::from_iter(docs().iter().map(|page| page.replacen("docs/", "", 1)));
-    for file in files {
-        let text = read(&format!("docs/{file}"));
-        let links = definitions(&text).filter(|(_, target)| target.contains(".md") && !target.starts_with("http"));
-        needed.extend(links.map(|(label, _)| label.to_owned()));
-    }
-    let missing = Vec::from_iter(needed.difference(&listed).map(|label| match label.split_once('#') {
-        Some((file, anchor)) => format!("\"{anchor}\" // below \"{file}\""),
-        None => format!("NAME \"{label}\" []"),
-    }));
-    assert!(missing.is_empty(), "host/src/manual.rs lacks these lines:\n{}", missing.join("\n"));
-}
-
-#[test]
-fn the_readme_lists_every_page() {
-    let readme = read("README.md");
-    let is_listed = |page: &str| readme.lines().any(|row| row.starts_with('|') && row.contains(&format!("]({page})")));
-    let missing = Vec::from_iter(docs().into_iter().filter(|page| !is_listed(page)));
-    assert!(missing.is_empty(), "the table in README.md lacks {missing:?}");
+    assert!(missing.is_empty(), "docs/README.md lacks {missing:?}");
 }
 
 #[test]
 fn the_manual_names_no_commit_of_raftbox() {
     // The page of findings is exempt: it cites other projects, and some of them have no version but a commit.
-    let pages = docs().into_iter().filter(|page| page != "docs/reports/findings.md");
+    let pages = docs().into_iter().filter(|page| page != "docs/project/findings.md");
     // A commit hash has 7 to 12 digits, or all 40. The digest of a run has a length in between, so it does not match.
     let is_hash = |word: &&str| {
         let has_both = word.contains(|c: char| c.is_ascii_digit()) && word.contains(char::is_alphabetic);

@@ -1,4 +1,5 @@
-//! Generates the Markdown tables of docs/commands.md from the command's clap definitions. `generated.rs` inserts them.
+//! Generates the Markdown tables of docs/reference/commands.md from the command's clap definitions. `generated.rs`
+//! inserts them.
 
 use crate::docs::read;
 use crate::generated::{BEGIN, table};
@@ -46,7 +47,7 @@ pub(crate) fn commands() -> String {
 /// Returns the table of the flags below a heading of the help. Without a heading, it has all flags that no other table
 /// has.
 pub(crate) fn flags(heading: &str) -> String {
-    let page = read("docs/commands.md");
+    let page = read("docs/reference/commands.md");
 
     // Commands share a row if their flag has the same usage and the same help.
     let mut commands_by_flag = BTreeMap::<(String, String), Vec<String>>::new();

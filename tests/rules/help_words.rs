@@ -12,24 +12,24 @@ const FILE: &str = "host/src/cli/output/words.tsv";
 /// The tables of the manual that supply words. Each has its name for `generated::part`, the kind of its words, and the
 /// page or command that shows it.
 const REFERENCES: [[&str; 3]; 21] = [
-    ["properties of guests", "a property", "docs/checkers.md"],
-    ["properties of single steps", "a rule for each step", "docs/checkers.md"],
-    ["properties of servers", "a property of servers", "docs/checkers.md"],
-    ["lab-rules", "a rule of the lab", "docs/lab.md"],
-    ["keys faults for all nodes", "a random fault", "docs/scenarios.md"],
-    ["keys faults for programs", "a random fault of servers", "docs/scenarios.md"],
-    ["keys faults", "a key of [faults]", "docs/scenarios.md"],
-    ["keys faults.KIND", "a key of a random fault", "docs/scenarios.md"],
-    ["keys network", "a key of [network]", "docs/scenarios.md"],
-    ["keys node", "a setting of the built-in node", "docs/scenarios.md"],
-    ["keys scenario", "a key of a scenario or a cluster file", "docs/scenarios.md"],
-    ["keys scenario for programs", "a key of a cluster file", "docs/clusters.md"],
-    ["keys program", "a key of a program", "docs/clusters.md"],
-    ["keys program for servers", "a key of [program]", "docs/clusters.md"],
-    ["keys program for other programs", "a key of [[program.other]]", "docs/clusters.md"],
-    ["keys program for the built-in client", "a key of [client]", "docs/clusters.md"],
-    ["keys program for all built-in clients", "a key of [client]", "docs/clusters.md"],
-    ["profiles", "a profile", "docs/scenarios.md"],
+    ["properties of guests", "a property", "docs/reference/properties.md"],
+    ["properties of single steps", "a rule for each step", "docs/reference/properties.md"],
+    ["properties of servers", "a property of servers", "docs/reference/properties.md"],
+    ["lab-rules", "a rule of the lab", "docs/learn/lab.md"],
+    ["keys faults for all nodes", "a random fault", "docs/reference/scenario-file.md"],
+    ["keys faults for programs", "a random fault of servers", "docs/reference/scenario-file.md"],
+    ["keys faults", "a key of [faults]", "docs/reference/scenario-file.md"],
+    ["keys faults.KIND", "a key of a random fault", "docs/reference/scenario-file.md"],
+    ["keys network", "a key of [network]", "docs/reference/scenario-file.md"],
+    ["keys node", "a setting of the built-in node", "docs/reference/scenario-file.md"],
+    ["keys scenario", "a key of a scenario or a cluster file", "docs/reference/scenario-file.md"],
+    ["keys scenario for programs", "a key of a cluster file", "docs/reference/cluster-file.md"],
+    ["keys program", "a key of a program", "docs/reference/cluster-file.md"],
+    ["keys program for servers", "a key of [program]", "docs/reference/cluster-file.md"],
+    ["keys program for other programs", "a key of [[program.other]]", "docs/reference/cluster-file.md"],
+    ["keys program for the built-in client", "a key of [client]", "docs/reference/cluster-file.md"],
+    ["keys program for all built-in clients", "a key of [client]", "docs/reference/cluster-file.md"],
+    ["profiles", "a profile", "docs/reference/scenario-file.md"],
     ["keys verbs", "a step", "raftbox scenarios --guide"],
     ["keys verbs for large steps", "a large step", "raftbox scenarios --guide"],
     ["keys verbs for programs", "a step for servers", "raftbox scenarios --guide"],
@@ -74,9 +74,9 @@ fn lines(text: &str, kind: &str, page: &str) -> String {
 
 #[test]
 fn the_generated_words_of_the_help_are_current() {
-    let concepts = read("docs/concepts.md");
-    let (_, glossary) = concepts.split_once("## Glossary").expect("the page has a glossary");
-    let mut words = lines(glossary, "a term", "docs/concepts.md");
+    let concepts = read("docs/reference/glossary.md");
+    let (_, glossary) = concepts.split_once("# Glossary").expect("the page has a glossary");
+    let mut words = lines(glossary, "a term", "docs/reference/glossary.md");
     words.extend(REFERENCES.map(|[name, kind, page]| lines(&part(name), kind, page)));
 
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() && read(FILE) != words {

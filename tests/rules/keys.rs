@@ -243,7 +243,11 @@ pub(crate) fn scenario_tables() -> BTreeSet<Vec<String>> {
 
 #[test]
 fn every_key_of_a_scenario_or_a_cluster_has_one_row() {
-    assert_documented(&scenario_tables(), 15, &(read("docs/scenarios.md") + &read("docs/clusters.md")));
+    assert_documented(
+        &scenario_tables(),
+        15,
+        &(read("docs/reference/scenario-file.md") + &read("docs/reference/cluster-file.md")),
+    );
 }
 
 fn lesson_tables() -> BTreeSet<Vec<String>> {
@@ -255,11 +259,11 @@ fn lesson_tables() -> BTreeSet<Vec<String>> {
 
 #[test]
 fn every_key_of_a_lesson_has_one_row() {
-    assert_documented(&lesson_tables(), 4, &read("docs/formats.md"));
+    assert_documented(&lesson_tables(), 4, &read("docs/project/formats.md"));
 }
 
 #[test]
 #[should_panic(expected = r#"for each of ["name", "off", "on", "variant"]"#)]
 fn a_forgotten_table_is_reported() {
-    assert_documented(&lesson_tables(), 4, &read("docs/formats.md").replace("generated: keys rule", ""));
+    assert_documented(&lesson_tables(), 4, &read("docs/project/formats.md").replace("generated: keys rule", ""));
 }

@@ -1,4 +1,4 @@
-//! Generates the tables of docs/checkers.md from comments in the source of the checkers.
+//! Generates the tables of docs/reference/properties.md from comments in the source of the checkers.
 //!
 //! A *property* is a promise that each run must keep, such as `election-safety`. It applies to *guests*, the Raft nodes
 //! written for raftbox, or to *servers*, which are ordinary programs, or to both.
@@ -119,7 +119,7 @@ pub(crate) fn assumptions() -> String {
 
 #[test]
 fn every_property_has_a_row() {
-    let pages = read("docs/checkers.md") + &read("docs/lab.md");
+    let pages = read("docs/reference/properties.md") + &read("docs/learn/lab.md");
     let others = [
         raftbox_check::programs::LOG_RULES,
         raftbox_scenario::judgement::EXPECTATION,

@@ -35,7 +35,7 @@ fn named(header: &Header) -> Option<String> {
 
 /// Returns the scenario in the manual.
 fn example() -> String {
-    block_with(include_str!("../../docs/scenarios.md"), "unsafe_replace = true")
+    block_with(include_str!("../../docs/reference/faults.md"), "unsafe_replace = true")
 }
 
 #[test]

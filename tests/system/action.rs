@@ -1,4 +1,5 @@
-//! Runs the steps of `.github/actions/test`, and the job for GitLab in docs/ci.md, on a project with a kept failure.
+//! Runs the steps of `.github/actions/test`, and the job for GitLab in docs/ci/github.md, on a project with a kept
+//! failure.
 //!
 //! [`Job`] stands in for GitHub's runner. It runs each `run` as written, and keeps caches and uploads in folders.
 //!
@@ -261,7 +262,7 @@ fn without_an_archive_the_action_builds_raftbox_once() {
 
 #[test]
 fn the_job_for_gitlab_finds_the_kept_failure() {
-    let page = fs::read_to_string(in_checkout("docs/ci.md")).unwrap();
+    let page = fs::read_to_string(in_checkout("docs/ci/other-systems.md")).unwrap();
     let listing = page.split("```yaml\n").find(|block| block.starts_with("raftbox:\n")).unwrap();
     let job = &YamlLoader::load_from_str(listing.split("```").next().unwrap()).unwrap()[0]["raftbox"];
     let script = Vec::from_iter(job["script"].as_vec().unwrap().iter().map(|line| line.as_str().unwrap())).join("\n");

@@ -2,8 +2,8 @@
 //! client's reads and writes in the servers' own protocol. The client must find bugs through an adapter, and must blame
 //! no server for a flaw of the adapter.
 //!
-//! The guide `docs/adapters.md` covers gRPC. In the cluster files, `env.FLAW` and `env.PANICS` plant a flaw in the
-//! adapter. Exit code 1 is a failure, and 2 is an error such as a failed build.
+//! The guide `docs/service/adapters.md` covers gRPC. In the cluster files, `env.FLAW` and `env.PANICS` plant a flaw in
+//! the adapter. Exit code 1 is a failure, and 2 is an error such as a failed build.
 
 use crate::tools::{OPTIMIZING, folder_with, needs_go, output, raftbox_in};
 use raftbox_test_support::in_checkout;

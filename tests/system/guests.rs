@@ -26,7 +26,7 @@ fn passes(guest: &Path, arena: &str) {
     let (text, code) = command(&[&["conformance", guest, "--arena", arena], &all[..]].concat());
     assert!(code == 0 && text.contains("calm, chaos") && !text.contains("not applicable,"), "{text}");
     // The manual has the steps of a stale read.
-    let manual = std::fs::read_to_string(in_checkout("docs/reports/findings.md")).unwrap();
+    let manual = std::fs::read_to_string(in_checkout("docs/project/findings.md")).unwrap();
     let file = tempfile::Builder::new().suffix(".toml").tempfile().unwrap();
     std::fs::write(&file, block_with(&manual, "redeliver")).unwrap();
     let (text, code) = command(&["run", file.path().to_str().unwrap(), "--guest", guest, "--arena", arena]);

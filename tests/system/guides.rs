@@ -171,35 +171,35 @@ fn readme() {
 
 #[test]
 fn your_raft() {
-    Session::new().follow_page("your-raft.md");
+    Session::new().follow_page("uses/your-raft.md");
 }
 
 #[test]
 fn scripts() {
-    Session { has_zig: true, ..Session::new() }.follow_page("scripts.md");
+    Session { has_zig: true, ..Session::new() }.follow_page("reference/scripts.md");
 }
 
 #[test]
 fn experiments() {
-    Session::new().follow_page("experiments.md");
+    Session::new().follow_page("learn/experiments.md");
 }
 
 #[test]
 fn workshop() {
-    Session { has_zig: true, ..Session::new() }.follow_page("workshop.md");
+    Session { has_zig: true, ..Session::new() }.follow_page("learn/workshop.md");
 }
 
 #[test]
 fn your_project() {
     needs_go();
-    Session::new().follow_page("your-project.md");
+    Session::new().follow_page("service/your-project.md");
 }
 
 #[test]
 fn your_servers() {
     needs_go();
     let mut session = Session::new();
-    session.follow_page("your-servers.md");
+    session.follow_page("service/own-raft.md");
     let (made, shown) = (fs::read(session.folder.join("bug.svg")).unwrap(), in_checkout("web/pictures/failure.svg"));
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
         fs::write(&shown, &made).unwrap();
@@ -211,19 +211,19 @@ fn your_servers() {
 #[cfg(target_os = "linux")]
 fn adapters() {
     needs_go();
-    Session::new().follow_page("adapters.md");
+    Session::new().follow_page("service/adapters.md");
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 fn your_tests() {
     needs_go();
-    Session::new().follow_page("your-tests.md");
+    Session::new().follow_page("uses/flaky-tests.md");
 }
 
 #[test]
 fn debugger() {
-    Session::new().follow_page("debugger.md");
+    Session::new().follow_page("failures/debugger.md");
 }
 
 #[test]
@@ -234,17 +234,17 @@ fn lab() {
         output(Command::new("cp").arg("-R").arg(in_checkout("tests/programs/course/.")).arg(&session.folder)).1,
         0
     );
-    session.follow_page("lab.md");
+    session.follow_page("learn/lab.md");
 }
 
 #[test]
 fn page() {
-    Session::new().follow_page("page.md");
+    Session::new().follow_page("learn/browser.md");
 }
 
 #[test]
 fn many_machines() {
-    Session::new().follow_page("many-machines.md");
+    Session::new().follow_page("ci/many-machines.md");
 }
 
 #[test]

@@ -193,7 +193,7 @@ fn the_workflow_is_that_of_the_manual_and_replaces_no_other() {
 
     let workflow = fs::read_to_string(&path).unwrap();
     let unmarked = String::from_iter(workflow.split_inclusive('\n').filter(|line| !line.contains("# TODO")));
-    let manual = fs::read_to_string(in_checkout("docs/ci.md")).unwrap();
+    let manual = fs::read_to_string(in_checkout("docs/ci/github.md")).unwrap();
     assert!(manual.contains(&format!("```yaml\n{unmarked}```")), "{workflow}");
 
     fs::write(&path, "mine").unwrap();

@@ -139,7 +139,7 @@ fn an_array_with_a_cancelled_task_resumes_and_gives_the_result_of_one_machine() 
 /// Runs the command of the manual's Job as Kubernetes and AWS Batch start it.
 #[test]
 fn the_job_in_the_manual_finds_its_shard() {
-    let manual = fs::read_to_string(in_checkout("docs/many-machines.md")).unwrap();
+    let manual = fs::read_to_string(in_checkout("docs/ci/many-machines.md")).unwrap();
     let line = manual.lines().find_map(|line| line.trim().strip_prefix("command: ")).unwrap();
     let words: Vec<String> = serde_json::from_str(&line.replace("100000", "6")).unwrap();
     let words: Vec<&str> = words[1..].iter().map(String::as_str).collect();

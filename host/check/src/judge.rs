@@ -18,7 +18,7 @@
 //! A rule is a file beside this one, such as `election_safety.rs`, with its `mod` line in `lib.rs` and a row in
 //! `rules!` below. The first `STATE_RULE_COUNT` rows judge states, and the others single steps. The file has:
 //!
-//! - A header. Its first paragraph and the list at its end become the rule's row in `docs/checkers.md`. The
+//! - A header. Its first paragraph and the list at its end become the rule's row in `docs/reference/properties.md`. The
 //!   items of that list begin with `Inconclusive without:`, `For servers:` or `Servers need:`.
 //! - The constants `NAME` and `CLAIM`.
 //! - A struct with the field `finding`, which keeps the first violation and counts the examined steps.

@@ -1,4 +1,4 @@
-//! The bugs of Raft libraries that raftbox recognises in a run. `docs/reports/findings.md` describes each one.
+//! The bugs of Raft libraries that raftbox recognises in a run. `docs/project/findings.md` describes each one.
 //!
 //! `facts/library_bugs.rs` has the evidence that each needs. Naming the bug changes no verdict: the violation still
 //! fails its run.

@@ -1,7 +1,7 @@
 //! The guide to the scenario format.
 
 /// The guide in Markdown: every key, step and fact. Its tables are generated, and stand between HTML comments.
-pub const GUIDE: &str = include_str!("../README.md");
+pub const GUIDE: &str = include_str!("../guide.md");
 
 #[cfg(test)]
 mod tests {

@@ -13,7 +13,7 @@
 //! and each sees the effects of the one before. A manual step after the end of the faults is not healed. It extends the
 //! run by two seconds, in which the *auditor*, the client that checks all keys at the end, reads again.
 //!
-//! The [guide](super::GUIDE), `host/scenarios/README.md`, has an example of every step. A step without effect is not a
+//! The [guide](super::GUIDE), `docs/reference/steps.md`, has an example of every step. A step without effect is not a
 //! mistake, but is reported as a remark of the scheduler.
 
 mod act;

@@ -57,8 +57,8 @@ use std::sync::atomic::AtomicBool;
 /// A run fails if a program panics or exits with an error, if the answers that the client gets are not linearizable, or
 /// if the servers do not answer after the faults. Each server has its own files, also in its working folder and `/tmp`,
 /// and a crash loses what it has not synced. The built-in client sends requests to all servers, so they must share
-/// their data. `docs/clusters.md` in the repository has all keys, and the [guide](crate::scenario::GUIDE) has all
-/// steps.
+/// their data. `docs/reference/cluster-file.md` in the repository has all keys, and the [guide](crate::scenario::GUIDE)
+/// has all steps.
 ///
 /// The first run or search builds the nodes, and the later ones reuse them.
 ///
@@ -71,7 +71,7 @@ use std::sync::atomic::AtomicBool;
 /// println!("{}", cluster.story(17)?);
 /// println!("{}", cluster.account(17)?.expect("seed 17 fails")); // the server, the faults, and the events between them
 /// cluster.shrink(17, "small.toml")?; // the few faults that the failure needs
-/// cluster.save(17, "17.run")?; // for `raftbox serve 17.run`; `docs/install.md` installs that command
+/// cluster.save(17, "17.run")?; // for `raftbox serve 17.run`; `docs/start/install.md` installs that command
 /// # Ok::<(), raftbox::Error>(())
 /// ```
 #[must_use]

@@ -1,6 +1,6 @@
 //! Checks that Go programs see the same machine in raftbox as on Linux. The program `tests/programs/linux` prints all
-//! that it can see, once natively and once in raftbox. A table in docs/machine.md must list exactly the differences.
-//! The first argument of the program selects other checks.
+//! that it can see, once natively and once in raftbox. A table in docs/reference/machine.md must list exactly the
+//! differences. The first argument of the program selects other checks.
 
 #![cfg(target_os = "linux")]
 
@@ -77,7 +77,7 @@ impl Both {
 
 /// Returns the rows of the table of differences in the manual.
 fn known() -> BTreeSet<String> {
-    let manual = fs::read_to_string(in_checkout("docs/machine.md")).unwrap();
+    let manual = fs::read_to_string(in_checkout("docs/reference/machine.md")).unwrap();
     let table =
         manual.split("| a program prints | on Linux | in raftbox |\n").nth(1).expect("the manual has the table");
     table.lines().skip(1).take_while(|line| line.starts_with('|')).map(str::to_owned).collect()
@@ -107,7 +107,7 @@ fn a_program_sees_linux() {
     let (new, mended) = (list(found.difference(&known).collect()), list(known.difference(&found).collect()));
     assert!(
         new.is_empty() && mended.is_empty(),
-        "new differences:\n{new}differences in docs/machine.md that are gone:\n{mended}"
+        "new differences:\n{new}differences in docs/reference/machine.md that are gone:\n{mended}"
     );
 
     // Each way to end must give the same exit code and the same first line.

@@ -136,7 +136,7 @@ fn views_are_saved_as_svg_and_a_film_ends_with_a_pause() {
 fn a_lesson_of_ones_own_is_one_file_in_which_text_stays_text() {
     with_any_document(|page| {
         // Use the manual's example of a lesson, with HTML in its title and in one sentence.
-        let [scenario, lesson, goal] = toml_blocks(include_str!("../../../docs/page.md")).try_into().unwrap();
+        let [scenario, lesson, goal] = toml_blocks(include_str!("../../../docs/learn/lessons.md")).try_into().unwrap();
         let lesson = [lesson, goal].concat().replace("A leader alone", "</script><b>A").replace("Only S1", "<i>S1");
         let folder = folder_with(&[("cut.toml", &scenario), ("my.toml", &lesson)]);
         page.open_written(&folder, "lesson @my.toml", 0);

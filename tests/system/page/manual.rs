@@ -26,7 +26,7 @@ const PAGES: [(&str, &str, &str); 10] = [
     ("experiments.html", "body", "Experiments"),
     ("workshop.html", "#bench", "Workshop"),
     ("test-your-raft.html", "h1", "Test your Raft"),
-    ("manual/reports/findings.html", "h1", "Manual"),
+    ("manual/project/findings.html", "h1", "Manual"),
 ];
 
 /// Follows all links from the pages in `args`. Returns the pages that it has read, and each link or picture that leads
@@ -143,7 +143,7 @@ fn embedded_projected_and_saved_pages_have_no_links_to_the_site() {
 fn the_site_has_each_document_and_no_dead_link() {
     with_browser(|page| {
         let reached = check_links(page);
-        let mut expected = vec!["manual/scenario-guide.html".to_owned(), "pictures/failure.svg".to_owned()];
+        let mut expected = vec!["manual/reference/steps.html".to_owned(), "pictures/failure.svg".to_owned()];
         for folder in ["", "reports/"] {
             for entry in fs::read_dir(in_checkout(&format!("docs/{folder}"))).unwrap() {
                 let name = entry.unwrap().file_name().into_string().unwrap();
@@ -172,10 +172,10 @@ fn the_search_loads_when_it_is_used_and_leads_to_the_row_of_a_flag() {
                 return [$('#search-status').textContent, $('#search-results a')?.href ?? '', $('article').checkVisibility()];";
             page.js(script, &json!(query))
         };
-        assert_eq!(at(page, "manual/commands.html", "h1", has_loaded), false);
+        assert_eq!(at(page, "manual/reference/commands.html", "h1", has_loaded), false);
 
         let found = search("Term FALLS");
-        assert!(found[1].as_str().unwrap().ends_with("/manual/reports/findings.html#a-term-falls"), "{found}");
+        assert!(found[1].as_str().unwrap().ends_with("/manual/project/findings.html#a-term-falls"), "{found}");
         assert_eq!(page.eval(has_loaded), true);
         assert_eq!(search("<b>(zzz"), json!(["No passage has all words of “<b>(zzz”.", "", false]));
 

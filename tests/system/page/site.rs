@@ -45,7 +45,7 @@ pub(super) fn serve(root: PathBuf) -> String {
 
 /// Writes a teacher's folder with a lesson and a node. The node differs from the built-in one by a custom section.
 fn write_course(course: &Path) {
-    let [scenario, lesson, goal] = toml_blocks(include_str!("../../../docs/page.md")).try_into().unwrap();
+    let [scenario, lesson, goal] = toml_blocks(include_str!("../../../docs/learn/lessons.md")).try_into().unwrap();
     fs::create_dir(course).unwrap();
     fs::write(course.join("cut.toml"), scenario).unwrap();
     fs::write(course.join("Week 3.toml"), [lesson, goal].concat()).unwrap();
@@ -142,10 +142,10 @@ fn only_a_site_with_a_repository_links_to_the_source() {
         let file = |path: &str| format!("{REPOSITORY}/blob/HEAD/{path}");
         assert_eq!(at(page, "lessons.html", "h1", links), json!([REPOSITORY]));
         assert_eq!(
-            at(page, "manual/reports/findings.html", "h1", links),
-            json!([REPOSITORY, file("tests/findings"), file("docs/reports/findings.md")])
+            at(page, "manual/project/findings.html", "h1", links),
+            json!([REPOSITORY, file("tests/findings"), file("docs/project/findings.md")])
         );
-        for address in ["manual/install.html", "install.html"] {
+        for address in ["manual/start/install.html", "install.html"] {
             let text = at(page, address, "h1", "return $('article').textContent");
             let text = text.as_str().unwrap();
             assert!(text.contains(&format!("--git {REPOSITORY} raftbox")) && !text.contains("URL"), "{text}");
@@ -153,7 +153,7 @@ fn only_a_site_with_a_repository_links_to_the_source() {
 
         // The same pages without the flag.
         let script = "return [$('.site').textContent.includes('Source'), $('.source'), $('[data-source][href]')]";
-        assert_eq!(at(usual, "manual/reports/findings.html", "h1", script), json!([false, null, null]));
+        assert_eq!(at(usual, "manual/project/findings.html", "h1", script), json!([false, null, null]));
         let (said, code) = complete_command(&["site", &folder, "--repository", "team/raftbox"]);
         assert!(code == 2 && said.contains("expected the address of a repository"), "{said}");
     });

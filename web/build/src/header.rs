@@ -28,7 +28,7 @@ const SECTIONS: [Section; 7] = [
     Section { name: "Manual", first_page: "manual/index.html", other_pages: &["manual/", "guide.", "install."] },
 ];
 
-/// Returns the relative way from a page to the top folder of the site: `../` for `manual/taps.html`.
+/// Returns the relative way from a page to the top folder of the site: `../` for `manual/reference/taps.html`.
 pub(crate) fn root_of(address: &str) -> String {
     "../".repeat(address.matches('/').count())
 }

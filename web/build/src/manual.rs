@@ -28,7 +28,7 @@ const LIST_ADDRESS: &str = "manual/index.html";
 
 /// Two documents had these addresses in earlier releases. They get copies, because a redirect would lose the anchor.
 const EARLIER_ADDRESSES: [(&str, &str); 2] =
-    [("host/scenarios/README.md", "guide.html"), ("docs/install.md", "install.html")];
+    [("docs/reference/steps.md", "guide.html"), ("docs/start/install.md", "install.html")];
 
 /// Writes the manual into the folder of the site.
 ///
@@ -67,7 +67,7 @@ fn render(document: &Document, address: &str, documents: &[Document]) -> Result<
     let mut rendered = markdown::render(&document.text, &links).with_context(|| document.source.clone())?;
 
     // This document writes `URL` for the address of the repository.
-    if document.source == "docs/install.md" {
+    if document.source == "docs/start/install.md" {
         rendered.html = markdown::mark_in_code(&rendered.html, "URL", "<var class=\"repository\">URL</var>");
     }
     Ok(rendered)

@@ -21,7 +21,7 @@ use std::process::Command;
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The files and folders in the archive with the command: the licences, the manual, and all that it links to.
-const DOCUMENTS: [&str; 11] = [
+const DOCUMENTS: [&str; 10] = [
     "docs",
     "README.md",
     "ARCHITECTURE.md",
@@ -29,7 +29,6 @@ const DOCUMENTS: [&str; 11] = [
     "CONTRIBUTING.md",
     "LICENSE-MIT",
     "LICENSE-APACHE",
-    "host/scenarios/README.md",
     "node-guest/mutants/README.md",
     "host/tools/reports",
     "web/pictures",
@@ -172,7 +171,7 @@ fn write_packages(workspace: &Path, target: &Path) -> Result<PathBuf> {
 fn workspace_manifest(names: &[String], our_manifest: &str) -> Result<String> {
     let folders: Vec<String> = names.iter().map(|name| format!("{name}-{VERSION}")).collect();
     let mut text = format!(
-        "# Unpack the packages beside this file: docs/install.md.\n[workspace]\nresolver = \"3\"\nmembers = {folders:?}\n\n[patch.crates-io]\n"
+        "# Unpack the packages beside this file: docs/start/install.md.\n[workspace]\nresolver = \"3\"\nmembers = {folders:?}\n\n[patch.crates-io]\n"
     );
     for (name, folder) in names.iter().zip(&folders) {
         writeln!(text, "{name} = {{ path = {folder:?} }}")?;

@@ -10,7 +10,7 @@
 //! {:process 1, :type :ok, :f :read, :value ["x" 3]}
 //! ```
 //!
-//! `docs/histories.md` lists the formats, and the meaning of each entry.
+//! `docs/uses/histories.md` lists the formats, and the meaning of each entry.
 
 use super::collections::Collections;
 use super::linearizability::Initial;

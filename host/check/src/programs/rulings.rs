@@ -132,7 +132,7 @@ impl Programs {
             self.leaders.has_roles && facts.rulings.is_empty() && facts.disabled_rules.is_empty();
         for rule in RULES_NEEDING_FACTS {
             if is_raft_without_facts && is_off(rule) {
-                disabled.push((rule, "facts, as in docs/taps.md".into()));
+                disabled.push((rule, "facts, as in docs/reference/taps.md".into()));
             }
         }
 

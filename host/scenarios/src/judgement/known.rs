@@ -57,7 +57,7 @@ impl Known {
     pub(crate) fn check(all: &[Self]) -> Checked {
         for (index, Self { property, cause, reason }) in all.iter().enumerate() {
             let what = if raftbox_check::known(property).is_none() {
-                "is no property; docs/checkers.md lists them"
+                "is no property; docs/reference/properties.md lists them"
             } else if reason.trim().is_empty() {
                 "needs a reason"
             } else if all[..index].iter().any(|other| (&other.property, &other.cause) == (property, cause)) {

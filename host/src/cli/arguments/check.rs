@@ -39,7 +39,7 @@ queues enqueue, dequeue and drain, and locks acquire and release.
 
 A dequeue may return any element: FIFO order is not checked. An operation
 without a reply, or with info, may take effect at any later time, or never.
-docs/histories.md has the details and the limits.
+docs/uses/histories.md has the details and the limits.
 
 Exit codes:
   0  every history is linearizable

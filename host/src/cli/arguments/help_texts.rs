@@ -25,18 +25,18 @@ Start here:
 
 /// The first commands of each guide, for `raftbox --help`.
 pub(crate) const USES: &str = "\
-Your Raft (docs/your-raft.md):
+Your Raft (docs/uses/your-raft.md):
   raftbox new my-raft                  create a crate with a Raft node
   raftbox test my-raft                 check Raft's rules under faults
-Your servers, in Go or Rust (docs/your-project.md):
+Your servers, in Go or Rust (docs/service/your-project.md):
   raftbox init                         write the cluster file of this project
   raftbox test                         check exits, leaders and answers
-Your tests (docs/your-tests.md):
+Your tests (docs/uses/flaky-tests.md):
   raftbox go test --seeds 0..1000      run Go tests under 1000 schedules
   raftbox cargo test --seeds 0..1000   the same for Rust, with threads or tokio
-The Raft lab of a course (docs/lab.md):
+The Raft lab of a course (docs/learn/lab.md):
   raftbox go test                      run its tests, and show the wrong step
-The page (docs/page.md):
+The page (docs/learn/browser.md):
   raftbox serve                        watch and break a cluster in the browser
   raftbox lesson figure-8              print a lesson in the terminal";
 

@@ -50,7 +50,7 @@ pub(crate) fn missing_note_hint(lacking: &[Need], unjudged: Option<usize>) -> Op
     };
     let properties = names(*properties);
     Some(format!(
-        "{waiting} notes that this node does not write. Write `{note}` next, for {properties}: see \"Notes\" in docs/guests.md"
+        "{waiting} notes that this node does not write. Write `{note}` next, for {properties}: see \"Notes\" in docs/reference/guests.md"
     ))
 }
 
@@ -58,7 +58,7 @@ pub(crate) fn missing_note_hint(lacking: &[Need], unjudged: Option<usize>) -> Op
 pub(crate) fn debugger_hint(seed: u64) -> String {
     format!(
         "a node in Rust can run this seed as native code, also in a debugger: Campaign::<Native<MyNode>>::native() in a test, \
-         with RAFTBOX_SEED={seed}; see docs/guests.md"
+         with RAFTBOX_SEED={seed}; see docs/reference/guests.md"
     )
 }
 
@@ -72,7 +72,7 @@ mod tests {
             missing_note_hint(&NEEDS[6..], Some(4)).as_deref(),
             Some(
                 "4 properties need notes that this node does not write. Write `Durable` next, for commit-is-durable, commit-rule and \
-                 keeps-matching-entries: see \"Notes\" in docs/guests.md"
+                 keeps-matching-entries: see \"Notes\" in docs/reference/guests.md"
             )
         );
         assert!(

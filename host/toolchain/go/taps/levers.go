@@ -1,4 +1,4 @@
-// The part of the levers that all taps share. A lever is an action that raftbox asks of the library, as docs/taps.md describes it.
+// The part of the levers that all taps share. A lever is an action that raftbox asks of the library, as docs/reference/taps.md describes it.
 //
 // The host only stores a lever. The tap looks for new ones in its hooks, so it needs no goroutine and no timer until there is one.
 

@@ -1,4 +1,4 @@
-// The part that all taps share. It reports the facts of one Raft node, as docs/taps.md describes them.
+// The part that all taps share. It reports the facts of one Raft node, as docs/reference/taps.md describes them.
 //
 // A tap must not change a run. So it takes no lock, reads no clock, and uses neither maps nor fmt. Only one goroutine runs at a time.
 

@@ -1,4 +1,4 @@
-//! The tap of openraft 0.9. It reports the facts of one Raft node, as docs/taps.md describes them.
+//! The tap of openraft 0.9. It reports the facts of one Raft node, as docs/reference/taps.md describes them.
 //!
 //! It reports the decisions of the engine, which the core performs later. So replies are queued. The entry at index 0 has only the first
 //! members, and is no fact.

@@ -1,4 +1,4 @@
-//! The tap of raft-rs. It reports the facts of one Raft node, as docs/taps.md describes them.
+//! The tap of raft-rs. It reports the facts of one Raft node, as docs/reference/taps.md describes them.
 //!
 //! The program saves the data of a node and sends its replies. A change of the members counts when it is applied.
 

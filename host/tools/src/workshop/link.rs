@@ -1,4 +1,5 @@
-//! Workshop links: a script and its run, as a text that fits after `workshop.html#`. `docs/formats.md` has the bytes.
+//! Workshop links: a script and its run, as a text that fits after `workshop.html#`. `docs/project/formats.md` has the
+//! bytes.
 //!
 //! The run is a [share link](crate::share_link) with its whole scenario, so it depends on no stage and no profile. The
 //! interpreter, which runs the script, is too large for a link. So the link has its hash, and each release keeps its

@@ -38,7 +38,7 @@ fn prepare() {
         let recorded = edn::parse(example).unwrap();
         write_corpus("histories", [example, &edn::write(&recorded.history, |position| position)]);
     }
-    for page in read_texts("docs/histories.md", ".md") {
+    for page in read_texts("docs/uses/histories.md", ".md") {
         write_corpus("histories", page.split("```").filter_map(|block| block.strip_prefix("json\n")));
     }
     for path in ["host/check/src/history", "tests/sim/histories.rs", "tests/command"] {

@@ -1,4 +1,4 @@
-// A store with a gRPC API, for docs/adapters.md. S1 keeps each key in a file, and the other servers reject all calls.
+// A store with a gRPC API, for docs/service/adapters.md. S1 keeps each key in a file, and the other servers reject all calls.
 package main
 
 import (

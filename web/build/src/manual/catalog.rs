@@ -17,7 +17,7 @@ pub(super) const GROUPS: [&str; 4] = [START, GUIDES, REFERENCE, PROJECT];
 /// The documents outside `docs`: each one's path, the stem of its address, its group, its name and its summary.
 const OTHER_DOCUMENTS: [[&str; 5]; 6] = [
     ["README.md", "overview", START, "Overview", "the purpose of raftbox, with two planted bugs, and its limits"],
-    ["host/scenarios/README.md", "scenario-guide", REFERENCE, "Scenario guide", "each step and key of a scenario"],
+    ["docs/reference/steps.md", "scenario-guide", REFERENCE, "Scenario guide", "each step and key of a scenario"],
     ["node-guest/mutants/README.md", "broken-nodes", REFERENCE, "Broken nodes", "Raft nodes with one deliberate bug"],
     ["ARCHITECTURE.md", "architecture", PROJECT, "Architecture", "the design, and a map of the code"],
     ["CONTRIBUTING.md", "contributing", PROJECT, "Contributing", "the tests, and the common changes"],
@@ -38,7 +38,7 @@ pub(super) struct Document {
     pub(super) text: String,
 }
 
-/// A row of the README's tables, such as `| [Taps](docs/taps.md) | the rules of Raft inside your servers |`.
+/// A row of the README's tables, such as `| [Taps](docs/reference/taps.md) | the rules of Raft inside your servers |`.
 struct Row<'a> {
     group: &'static str,
     name: &'a str,

@@ -180,7 +180,7 @@ mod tests {
     #[test]
     fn links_lead_to_pages_or_to_the_repository() {
         let page = rendered("[a](../taps.md#levers) [b](../../tests/findings) [c](https://go.dev/dl) <NAME>").unwrap();
-        let expected = "<p><a href=\"../../manual/taps.html#levers\">a</a> <a data-source=\"tests/findings\">b</a> \
+        let expected = "<p><a href=\"../../manual/reference/taps.html#levers\">a</a> <a data-source=\"tests/findings\">b</a> \
                         <a href=\"https://go.dev/dl\">c</a> &lt;NAME&gt;</p>\n";
         assert_eq!(page.html, expected);
     }

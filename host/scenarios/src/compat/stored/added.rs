@@ -44,7 +44,7 @@ macro_rules! optional_tables {
 
 optional_tables! {
     /// The keys that [`Scenario`](super::Scenario) has no field for, in the shape that they have in a file.
-    /// `docs/clusters.md` in the repository describes them.
+    /// `docs/reference/cluster-file.md` in the repository describes them.
     ///
     /// ```
     /// # mod raftbox { pub use raftbox_scenario::compat::stored as scenario; }

@@ -100,7 +100,7 @@ pub struct Clocks {
     pub drift: u32,
 }
 
-/// A table such as `[program]` or `[client]`. `docs/clusters.md` in the repository describes its keys.
+/// A table such as `[program]` or `[client]`. `docs/reference/cluster-file.md` in the repository describes its keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Program {
