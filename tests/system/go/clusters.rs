@@ -11,7 +11,7 @@ use std::fs;
 #[test]
 fn the_manual_shows_the_account_of_the_register() {
     needs_go();
-    let manual = fs::read_to_string(in_checkout("docs/failures/read-a-failure.md")).unwrap();
+    let manual = fs::read_to_string(in_checkout("docs/failures/common-failures.md")).unwrap();
     let session = block_with(&manual, "$ raftbox test careless.toml");
     let (command, account) = session.trim_start_matches("$ raftbox ").split_once("\n ...\n").unwrap();
     let failure_of = |command: &str| {
