@@ -227,6 +227,11 @@ fn debugger() {
 }
 
 #[test]
+fn coverage() {
+    Session::new().follow_page("failures/coverage.md");
+}
+
+#[test]
 fn lab() {
     needs_go();
     let mut session = Session::new();
