@@ -57,11 +57,11 @@ const CANDIDATE: Meaning = Meaning::Role(Role::Candidate);
 
 /// The keys of rules in a cluster file.
 pub const KEYS: [(&str, Meaning); 5] = [
-    // The server becomes the leader. Election Safety needs its `{term}`.
+    // The server becomes the leader. With `{term}`, raftbox checks that no term has two leaders.
     ("leader", LEADER),
-    // The server becomes a follower of `{node}`. This needs the rule `leader`.
+    // The server becomes a follower of `{node}`. This rule needs the rule `leader` too.
     ("follower", FOLLOWER),
-    // The server starts an election. This needs the rule `leader`.
+    // The server starts an election. This rule needs the rule `leader` too.
     ("candidate", CANDIDATE),
     // The server votes for `{node}`.
     ("vote", Meaning::Vote),

@@ -8,19 +8,19 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Limits {
-    /// In Go, the live memory on its heap. In Rust, the size of its memory, which never shrinks.
+    /// The live heap of a Go server, or the whole memory of a Rust server, which never shrinks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub memory: Option<Size>,
-    /// The number of its goroutines or threads.
+    /// The number of a server's goroutines or threads.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tasks: Option<u32>,
-    /// The number of its open files, sockets and pipes.
+    /// The number of a server's open files, sockets and pipes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub descriptors: Option<u32>,
-    /// The bytes of its files.
+    /// The total size of a server's files.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub disk: Option<Size>,
-    /// The most bytes that it has written to a socket in one call, in the whole run.
+    /// The most bytes that a server has written to a socket in one call, at any time of the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub socket_write: Option<Size>,
 }

@@ -63,163 +63,169 @@ use std::path::{Path, PathBuf};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Program {
-    /// The folder of a Go package with a program.
+    /// The folder of a Go package `main`, which raftbox builds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub go: Option<PathBuf>,
-    /// The folder of a Go package whose tests are the program.
+    /// The folder of a Go package whose tests run as the program.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub go_test: Option<PathBuf>,
-    /// A module for `wasm32-wasip1`.
+    /// A WebAssembly module that you have built for `wasm32-wasip1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wasm: Option<PathBuf>,
-    /// The folder of a Rust package with a program.
+    /// The folder of a Rust package with a binary, which raftbox builds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rust: Option<PathBuf>,
     /// Flags of `go build` or `cargo build`, such as `["-tags=test"]`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub flags: Vec<String>,
-    /// The arguments, with placeholders.
+    /// The command-line arguments, which can have placeholders such as `{node}`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub args: Vec<String>,
-    /// A table of environment variables, with placeholders.
+    /// A table of environment variables, whose values can have placeholders.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
-    /// More files and folders. Each absolute path in the program has its source:
+    /// Files and folders to copy to the machine, each as its absolute path there and its source:
     /// `{ "/etc/app.toml" = "conf/{node}.toml" }`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub files: BTreeMap<String, String>,
-    /// Folders that exist at the first start, as a container's volumes do, with placeholders: `["/data"]`.
+    /// Folders that exist at the first start, like a container's volumes: `["/data"]`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub folders: Vec<String>,
-    /// For servers: The log rules.
+    /// For servers: The log rules: patterns that say what the lines in the output of a server mean.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub log: BTreeMap<String, String>,
     /// For servers: Random faults that never hit the machines of this program, such as `["crash", "full"]`. Network
-    /// faults hit all servers.
+    /// faults cannot be listed, because they hit all servers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<String>,
     /// `[client]` only: the number of clients, at most 64. Default: `1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub count: Option<u32>,
-    /// For the built-in client: `"http"`, `"redis"`, `"etcd"` or `"adapter"`. For etcd, omit the requests: the client
-    /// uses the JSON form of the v3 API, and also runs watches and transactions. An adapter has `go` or `rust` instead
-    /// of requests.
+    /// For the built-in client: The protocol of the servers: `"http"`, `"redis"`, `"etcd"`, or `"adapter"` for
+    /// functions of your own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protocol: Option<Protocol>,
-    /// For the built-in client: The port of the servers. Default: 80; 6379 for Redis; 2379 for etcd; none for an
-    /// adapter.
+    /// For the built-in client: The port at which the servers listen for clients. Default: 80; 6379 for Redis; 2379 for
+    /// etcd; none for an adapter.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port: Option<u32>,
     /// For the built-in client: Instead of `port`, the port of each server from S1 on: `[8001, 8002, 8003]`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub ports: Vec<u32>,
-    /// For the built-in client: The servers that it uses, such as `["S1", "S2"]`. Default: all.
+    /// For the built-in client: The servers that get requests, such as `["S1", "S2"]`. Default: all.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub servers: Vec<Name>,
-    /// For the built-in client: The request to read. Default: `"GET /{key}"`; `"GET {key}"` for Redis.
+    /// For the built-in client: The request that reads `{key}`. Default: `"GET /{key}"`; `"GET {key}"` for Redis.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub read: Option<String>,
-    /// For the built-in client: The request to write. Default: `"PUT /{key} {value}"`; `"SET {key} {value}"` for Redis.
+    /// For the built-in client: The request that sets `{key}` to `{value}`. Default: `"PUT /{key} {value}"`;
+    /// `"SET {key} {value}"` for Redis.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub write: Option<String>,
-    /// For the built-in client: The request that writes `{value}` if the key has the value `{old}`.
+    /// For the built-in client: The request for a compare-and-set, which writes `{value}` only if the key has the value
+    /// `{old}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cas: Option<String>,
-    /// For the built-in client: The number of workers, at most 64. Each runs one operation at a time. With 1, the
-    /// client also omits its extra reader for each server. Default: `4`.
+    /// For the built-in client: The number of workers, at most 64. Each worker sends one request at a time. With 1, the
+    /// client also omits the extra connections that only read. Default: `4`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub workers: Option<u32>,
-    /// For the built-in client: The number of registers, at most 32. With 1, requests need no `{key}`. Default: `3`.
+    /// For the built-in client: The number of keys that the client uses, at most 32. With 1, requests need no `{key}`.
+    /// Default: `3`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keys: Option<u32>,
-    /// For the built-in client: How long it waits for a reply. Default: `"1500ms"`.
+    /// For the built-in client: How long the client waits for a reply. Default: `"1500ms"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
     /// Each `[[program.other]]` or `[[client.other]]` gives some machines another program, or other arguments.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub other: Vec<Self>,
-    /// For other programs: The machines that run it, such as `["S3"]`. If several tables name one at the same `boot`,
-    /// the last wins.
+    /// For other programs: The machines that this table applies to, such as `["S3"]`. If several tables name the same
+    /// machine and the same `boot`, the last table wins.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<Name>,
-    /// For other programs: The first start that uses it. With 2, a server changes its program at its first restart.
-    /// Default: `1`.
+    /// For other programs: The first start of the server that this table applies to. With 2, the table applies from the
+    /// first restart on. Default: `1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub boot: Option<u32>,
-    /// A time or a fact for which the first start waits.
+    /// Delays the first start until a time, such as `"2s"`, or a condition, such as `"S1 has printed ready"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start: Option<Spelled<When>>,
-    /// For servers: The pause before a server starts again after an exit, at least 1 ms. Without it, the server stays
+    /// For servers: Restarts a server that exits, after this pause of at least 1 ms. Without this key, the server stays
     /// down.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub restart: Option<Spelled<Restart>>,
-    /// For other programs: The name of a separate Raft group, such as `"proxy"`. Without it, all servers are one group.
+    /// For other programs: The name of a separate Raft group that these servers form, such as `"proxy"`. Without this
+    /// key, all servers are one group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
-    /// For servers: The name of this version in the output. Default: the name of the program's folder; if that is the
-    /// same for all versions, its table, such as `[program]`.
+    /// For servers: The name of this version of the server in raftbox's output. If the folders of all versions have the
+    /// same name, the default is the name of the table, such as `[program]`. Default: the name of the program's folder.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<Setting>,
-    /// For other programs: Whether the fault `upgrade` gives servers this program. Only one table can have it, and
-    /// needs no `nodes`.
+    /// For other programs: Marks the new version to which the fault `upgrade` moves the servers. Only one table can
+    /// have this key, and that table needs no `nodes`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub upgrade: bool,
-    /// For servers: `false` removes the tap from its Raft library, and ignores printed facts. `true` warns if a Go
-    /// program has no tap.
+    /// For servers: Controls the tap, which reports the steps of a Raft library to raftbox. By default, each supported
+    /// library gets one. `false` builds the program without a tap, and ignores its printed `@raft` lines. `true` warns
+    /// if a Go program gets no tap.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tap: Option<bool>,
-    /// For servers: `false` accepts that the program replies before it syncs.
+    /// For servers: Set it to `false` if the server replies before it syncs by design. raftbox then does not report
+    /// such a reply.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub syncs: Option<bool>,
-    /// `[setup]` only: a request instead of a program, such as `"POST /init [1,2,3]"`. raftbox sends it once S1
-    /// listens, as `[client]` would. `servers`, `protocol` and `port` change that.
+    /// `[setup]` only: a request to send instead of running a program, such as `"POST /init [1,2,3]"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
-    /// For the built-in client: The request to delete, such as `"DELETE /{key}"`. Each reply without an error is a
-    /// success. If deleting an absent key returns `false`, list that text in `missing`. With `""`, the client never
-    /// deletes. Default: none for HTTP; `"DEL {key}"` for Redis; built in for etcd.
+    /// For the built-in client: The request that deletes `{key}`, such as `"DELETE /{key}"`. With `""`, the client
+    /// never deletes. Default: none for HTTP; `"DEL {key}"` for Redis; built in for etcd.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub delete: Option<String>,
-    /// For all built-in clients: More HTTP headers: `{ Authorization = "Bearer x" }`. `Content-Type` follows from the
-    /// body.
+    /// For all built-in clients: Headers for each HTTP request, such as `{ Authorization = "Bearer x" }`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, String>,
-    /// For all built-in clients: The path of the value in the JSON of an HTTP reply: `"node.value"`, `"kvs.0.v"` or
-    /// `"{key}"`. Default: the whole body.
+    /// For all built-in clients: The place of the value in a JSON reply, such as `"node.value"` or `"kvs.0.v"`.
+    /// Default: the whole body.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answer: Option<String>,
-    /// For all built-in clients: Statuses, and texts in a reply, which mean that the key has no value.
+    /// For all built-in clients: Statuses and texts of replies which mean that the key has no value.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<Setting>,
-    /// For all built-in clients: Statuses and texts which mean that a compare-and-set found another value.
+    /// For all built-in clients: Statuses and texts of replies which mean that a compare-and-set found another value.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub mismatch: Vec<Setting>,
-    /// For all built-in clients: Statuses and texts which mean that the operation had no effect.
+    /// For all built-in clients: Statuses and texts of replies which mean that the operation certainly had no effect.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rejected: Vec<Setting>,
-    /// For all built-in clients: Statuses and texts which mean that the operation may have an effect, such as
-    /// `[421, "MOVED"]`.
+    /// For all built-in clients: Statuses and texts of replies which mean that the operation may have an effect, now or
+    /// later.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unknown: Vec<Setting>,
-    /// For all built-in clients: The client adds up to this many letters `x` to each number that it writes to a
-    /// register, so that values span sectors and packets. At most 256 KiB. Set `"0B"` if your servers store only
-    /// numbers. raftbox does so itself for requests that have no room for text, such as `PUT /kv/{value}` or
-    /// `PUT /kv {"v": {value}}`. Default: `"2000B"`.
+    /// For all built-in clients: The most letters `x` that the client appends to a value, up to 256 KiB. Long values
+    /// span several disk sectors and packets. Set `"0B"` if your servers store only numbers. The client omits the
+    /// padding by itself if a request has no room for text, as in `PUT /kv/{value}` or `PUT /kv {"v": {value}}`.
+    /// Default: `"2000B"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub padding: Option<Size>,
-    /// For all built-in clients: The kind of data. Default: `"register"`.
+    /// For all built-in clients: The kind of data that the servers keep, such as `"set"` or `"lock"`. Default:
+    /// `"register"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub workload: Option<Workload>,
-    /// For all built-in clients: The request that releases a lock.
+    /// For all built-in clients: For the workload `"lock"`, the request by which the owner `{value}` releases the lock.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub release: Option<String>,
-    /// For all built-in clients: The request for the state of one replica.
+    /// For all built-in clients: A request that returns the state of one replica, so that raftbox can check that all
+    /// replicas catch up.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub state: Option<String>,
-    /// For all built-in clients: Requests that administer the cluster during the faults.
+    /// For all built-in clients: Requests that the client sends at random times during the faults, for example to force
+    /// a snapshot.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub admin: Vec<Admin>,
-    /// For all built-in clients: Whether a read of a register may return an old value. Not for etcd.
+    /// For all built-in clients: Whether a read of a key may return an old value. The protocol `"etcd"` does not allow
+    /// this key.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub stale_reads: bool,
 }

@@ -25,12 +25,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The keys of these rules in a cluster file.
 pub const KEYS: [&str; 3] = [
-    // The server has applied the entry `{index}`, or has restored a snapshot up to there.
+    // The server has applied the entry `{index}`, or has restored a snapshot up to that entry. With `{hash}`, a hash of
+    // its state, raftbox compares the replicas.
     APPLIED,
-    // The server installs a snapshot from the leader. raftbox counts these, and needs no rule with a tap, etcd, raft-rs
-    // or hashicorp/raft.
+    // The server installs a snapshot from the leader. raftbox counts these snapshots. You need no such rule with a tap,
+    // or for etcd, raft-rs and hashicorp/raft.
     SNAPSHOT,
-    // The server's term changes to `{term}`. raftbox checks that it never falls while the server runs.
+    // The server's term changes to `{term}`. raftbox checks that the term never falls while the server runs.
     TERM,
 ];
 /// The key of the rule for applied entries.
@@ -42,12 +43,12 @@ pub const TERM: &str = "term";
 /// The keys of the rules for changes of the members, each with the kind of membership that its line reports.
 #[doc(hidden)]
 pub const STANDINGS: [(&str, Standing); 3] = [
-    // `{node}` has become a voter. Without `{node}`, this rule and the next two are about the server that prints the
-    // line.
+    // `{node}` has become a voter. Without `{node}`, the rules `voter`, `learner` and `removed` are about the server
+    // that prints the line.
     ("voter", Standing::Voter),
     // `{node}` has become a learner.
     ("learner", Standing::Learner),
-    // `{node}` has been removed.
+    // `{node}` has been removed from the cluster.
     ("removed", Standing::Removed),
 ];
 /// The keys of [`KEYS`] and of [`STANDINGS`].

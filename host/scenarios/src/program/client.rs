@@ -46,20 +46,18 @@ keywords! {
     /// The kind of data that the servers keep.
     #[derive(Default)]
     Workload, "workload" {
-        /// `write` sets `{key}` to `{value}`, and `read` returns it. Only registers have `cas` and default requests.
+        /// A key-value store: `write` sets `{key}` to `{value}`, and `read` returns that value.
         #[default]
         Register = "register",
-        /// `write` adds `{value}`, and `read` returns all elements.
+        /// `write` adds the element `{value}`, and `read` returns all elements in any order.
         Set = "set",
-        /// `write` appends `{value}`, and `read` returns all elements in their order.
+        /// `write` appends the element `{value}`, and `read` returns all elements in their order.
         Log = "log",
-        /// `write` enqueues `{value}`, and `read` removes and returns one element, or none. At the end, the client
-        /// empties the queue.
+        /// `write` enqueues `{value}`, and `read` removes and returns one element, or none if the queue is empty.
         Queue = "queue",
-        /// `write` acquires a lock for the owner `{value}`, and `release` releases it. A refusal is a `mismatch`. The
-        /// lock must not expire.
+        /// `write` acquires a lock for the owner `{value}`, and `release` releases it.
         Lock = "lock",
-        /// The client sends only `admin` and `state`. Use it beside a client of your own.
+        /// The client sends only `admin` and `state`, beside a client program of your own.
         None = "none",
     }
 }
@@ -69,10 +67,9 @@ keywords! {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Admin {
-    /// The request. `{node}` is the number of a random server, `{node0}` that number minus 1, and `{revision}` a recent
-    /// revision of etcd.
+    /// The request to send, such as `"POST /snapshot"`.
     pub request: String,
-    /// The mean time between two such requests, at least 10 ms.
+    /// The average time between two such requests, at least 10 ms.
     pub every: Span,
 }
 

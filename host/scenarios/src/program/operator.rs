@@ -39,10 +39,11 @@ pub const DEFAULT_REPLY_TIMEOUT: Span = Span(1_500_000);
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Operator {
-    /// The request that makes a new server a voter. Without it, a new voter is a learner first.
+    /// The request that adds a new server as a voter. Without this key, the operator adds a voter with `add_learner`
+    /// and then `promote`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub add: Option<String>,
-    /// The request that makes a new server a learner.
+    /// The request that adds a new server as a learner, which gets the log but does not vote.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub add_learner: Option<String>,
     /// The request that makes a learner a voter.
@@ -51,57 +52,56 @@ pub struct Operator {
     /// The request that makes a voter a learner.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub demote: Option<String>,
-    /// The request that removes a member. If it lacks `{node}`, the operator never removes learners.
+    /// The request that removes a member. If the request has no `{node}`, the operator never removes a learner.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub remove: Option<String>,
-    /// Arguments that a joining server gets after those of `[program]`, even on the machine of a `[[program.other]]`.
-    /// `{peer}` is a voter, another one at each start. `{role}` is `voter` or `learner`. `{members}` lists all members,
-    /// with commas.
+    /// More arguments for a server that joins a running cluster, such as `["-join"]`. They follow the `args` of
+    /// `[program]`, even on a machine that a `[[program.other]]` names.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub join: Vec<String>,
-    /// The form of one member in `{members}`. Default: `"{node}"`.
+    /// The text for one server in the list `{members}`, such as `"s{node}:7000"`. Default: `"{node}"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub member: Option<String>,
-    /// Whether a new server starts only after it has been added, as in etcd.
+    /// Whether the operator adds a new server before it starts that server, as etcd requires.
     #[serde(skip_serializing_if = "Not::not")]
     pub add_first: bool,
-    /// Whether the operator is impatient: if the leader refuses a change or does not reply, it makes no more changes,
-    /// and that server's membership stays unknown. It gives up only during the faults, and never on an addition with
-    /// `add_first`. Default: `false`, but `true` in one seed of eight with `swarm`.
+    /// Whether the operator gives up if the leader refuses a change or does not reply. The operator then makes no more
+    /// changes, and the membership of that server stays unknown. It gives up only during the faults, and never on an
+    /// addition with `add_first`. Default: `false`, but `true` in one seed of eight with `swarm`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gives_up: Option<bool>,
-    /// The kinds of replacements that your server allows. Default: `["new-name"]`, if voters can be added and removed.
+    /// The ways of replacing a server that your service allows. Default: `["new-name"]`, if voters can be added and
+    /// removed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replace: Option<Vec<Replacement>>,
-    /// Whether a removed machine can join again as a new server, with a new number as `{node}`. With `false`, it joins
-    /// again only if `replace` has `"old-name"` or `"founding-flags"`. Default: `true`.
+    /// Whether the machine of a removed server can join again as a new server, with a new number as `{node}`. With
+    /// `false`, the machine joins again only if `replace` has `"old-name"` or `"founding-flags"`. Default: `true`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub new_numbers: Option<bool>,
-    /// The fewest voters that the fault `members` leaves. A replacement has one fewer for a time. Default: 3, or fewer
-    /// in a small cluster.
+    /// The fault `members` leaves at least this many voters. During a replacement, the cluster can have one fewer.
+    /// Default: 3, or fewer in a small cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub min_voters: Option<u32>,
-    /// The request for the members that one server knows. With it, raftbox checks that the members agree. Any 2xx reply
-    /// is a list, unless it has a text of `rejected` or `unknown`.
+    /// The request that lists the members as one server knows them. With this key, raftbox checks that all members
+    /// agree after the faults. Any 2xx reply counts as a list, unless it matches `rejected` or `unknown` of `[client]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub list: Option<String>,
-    /// The text for a voter in the reply to `list`, such as `"voter {node}"`.
+    /// The text that stands for a voter in the reply to `list`, such as `"voter {node}"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub voter: Option<String>,
-    /// The text for a learner in that reply. If both texts match, the longer one counts.
+    /// The text that stands for a learner in the reply to `list`. If `voter` matches too, the longer text counts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub learner: Option<String>,
-    /// How long it waits for a reply during the faults. A pause of the server does not count. Default: that of
-    /// `[client]`.
+    /// How long the operator waits for a reply during the faults. Time in which the server is paused does not count.
+    /// Default: that of `[client]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
-    /// A text in the refusal of a request which means that the change has happened:
+    /// For each request, the text of an error which means that the change has already happened:
     /// `already.remove = "no such member"`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub already: BTreeMap<String, String>,
-    /// Another port or protocol, such as `{ protocol = "http", port = 8080 }`, or a command, such as
-    /// `{ go = "./ctl" }`. A command gets each request as its arguments, succeeds with exit code 0, and prints the
-    /// reply. Default: the protocol and port of `[client]`.
+    /// How the operator reaches the servers: another port or protocol, such as `{ protocol = "http", port = 8080 }`, or
+    /// a command, such as `{ go = "./ctl" }`. Default: the protocol and port of `[client]`.
     ///
     /// Reading a file fills in that default. If it is still missing, the operator's machine runs `[client]`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -111,15 +111,16 @@ pub struct Operator {
 keywords! {
     /// A way to replace a server.
     Replacement, "replacement" {
-        /// The operator removes the server, and adds one with an empty disk and the next number.
+        /// The operator removes the server, and adds one with an empty disk and a new number, name and address.
         NewName = "new-name",
-        /// The same, with the old number and address. Raft does not promise to survive that.
+        /// The operator removes the server, and adds one with an empty disk and the same number, name and address. Raft
+        /// does not promise to survive that.
         OldName = "old-name",
-        /// Like `"old-name"`, but a founder starts with its first arguments, without `join`, as in a stateful set of
-        /// Kubernetes.
+        /// Like `"old-name"`, but a server that was a member from the start gets its first arguments again, without
+        /// `join`. A StatefulSet of Kubernetes does that.
         FoundingFlags = "founding-flags",
-        /// The machine restarts with its disk and its name at another address, such as `10.1.0.3`. Servers must know
-        /// each other by name.
+        /// The machine keeps its disk and its name, and restarts at another IP address, such as `10.1.0.3`. The servers
+        /// must know each other by name.
         NewAddress = "new-address",
     }
 }
