@@ -175,7 +175,7 @@ program_lints() {
     cargo clippy "${lints[@]}" --manifest-path "tests/programs/$name/Cargo.toml" --workspace --all-targets -- -D warnings
   done
   cargo clippy "${lints[@]}" --manifest-path benches/bare/Cargo.toml -- -D warnings
-  for name in around mappings reported stores replicas ready evidence looking assertions failpoints standard course linux liar deployed \
+  for name in around mappings reported stores replicas ready evidence looking assertions failpoints standard course linux liar deployed own-raft \
     debugger/go debugger/cluster resources covered/go verdicts/{probes,servers,storage,storage/antithesis}; do
     go vet -C "tests/programs/$name" ./...
   done

@@ -196,7 +196,7 @@ fn your_project() {
 }
 
 #[test]
-fn your_servers() {
+fn own_raft() {
     needs_go();
     let mut session = Session::new();
     session.follow_page("service/own-raft.md");
