@@ -1,11 +1,11 @@
-//! Runs the steps of `.github/actions/test`, and the job for GitLab in docs/ci/github.md, on a project with a kept
-//! failure.
+//! Runs the steps of `.github/actions/test` on a project with a kept failure. The job for GitLab and the Go test in
+//! docs/ci/other-systems.md run on that project too.
 //!
 //! [`Job`] stands in for GitHub's runner. It runs each `run` as written, and keeps caches and uploads in folders.
 //!
 //! A *kept failure* is a failing run that `raftbox keep` has saved in the project, as a regression test.
 
-use crate::tools::{RAFTBOX, command_in, needs_go, output, with_caches};
+use crate::tools::{RAFTBOX, command_in, needs_go, output, with_caches, write_files};
 use raftbox_test_support::in_checkout;
 use std::collections::BTreeMap;
 use std::fs;
@@ -276,4 +276,25 @@ fn the_job_for_gitlab_finds_the_kept_failure() {
 
     assert!(code == 1 && text.contains("FAIL\traftbox-kept/saved-before-reply.toml"), "{text}");
     assert!(project.join(job["artifacts"]["reports"]["junit"].as_str().unwrap()).is_file());
+}
+
+#[test]
+fn the_go_test_of_the_manual_finds_the_kept_failure() {
+    let page = fs::read_to_string(in_checkout("docs/ci/other-systems.md")).unwrap();
+    let (_, listing) = page.split_once("```go\n").unwrap();
+    let (test_source, _) = listing.split_once("```").unwrap();
+
+    let repository = Repository::with_kept_failure();
+    let project = repository.path("workspace/server");
+    write_files(&project, &[("sim/cluster_test.go", test_source)]);
+
+    // The folder of the archive has the command under its usual name.
+    let command_folder = repository.path("raftbox-0-linux");
+    let search_path = format!("{}:{}", command_folder.display(), std::env::var_os("PATH").unwrap().display());
+    let mut command = with_caches(Command::new("go"));
+    command.args(["test", "-count=1", "./sim"]).current_dir(&project).env("PATH", search_path);
+    let (text, code) = output(&mut command);
+
+    assert!(code == 1 && text.contains("--- FAIL: TestCluster"), "{text}");
+    assert!(text.contains("FAIL\traftbox-kept/saved-before-reply.toml"), "{text}");
 }

@@ -253,6 +253,11 @@ fn many_machines() {
 }
 
 #[test]
+fn known_failures() {
+    Session::new().follow_page("ci/known-failures.md");
+}
+
+#[test]
 #[should_panic(expected = "lacks this line:\nraftbox 0.0.0")]
 fn a_wrong_line_fails_a_guide() {
     Session::new().follow("\n```console\n$ raftbox --version\nraftbox 0.0.0\n```");
