@@ -1,6 +1,6 @@
-//! A leader commits an index only after a quorum has acknowledged an entry of the leader's term, at that index or later
-//! (paper, 5.4.2 and figure 8). An older entry is also safe if all voters have it. Without the notes `rpc::receives`,
-//! durable copies count as acknowledged.
+//! A leader commits an index only after a quorum has acknowledged an entry of the leader's own term, at that index or a
+//! later one (paper, 5.4.2 and figure 8). An entry of an older term is also safe if all voters have it. If the leader
+//! does not report the replies that it receives (the notes `rpc::receives`), each durable copy counts as acknowledged.
 //!
 //! This is figure 8, in which S1 leads term 4. `3@4` means index 3 and term 4:
 //!

@@ -1,4 +1,5 @@
-//! A node notes state as durable only after a successful sync that it requested after the write (paper, figure 2).
+//! A node reports state as durable only when it is on the disk (paper, figure 2). The node must have requested a sync
+//! after the write, and that sync must have succeeded.
 //!
 //! In a *note*, a node reports a change of its state. The other rules trust the notes about durable state. This one
 //! compares them with the node's disk operations. It measures time in *turns*: a turn is one call into a node.

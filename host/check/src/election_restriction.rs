@@ -1,6 +1,6 @@
-//! A node votes only for a candidate whose log is at least as up to date as its own, and a candidate does not overstate
-//! its log (paper, 5.4.1). A vote that becomes durable after its term has a leader is not judged, because the voter's
-//! log can have changed since its decision.
+//! A node votes only for a candidate whose log is at least as up to date as its own (paper, 5.4.1). A candidate must
+//! not claim a longer or newer log than it has. raftbox skips a vote that becomes durable after its term has a leader,
+//! because the voter's log can have changed since it decided.
 //!
 //! ```text
 //! S1 campaigns in term 4. Its log ends at index 9, with term 2.

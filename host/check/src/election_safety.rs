@@ -9,7 +9,8 @@
 //! ```
 //!
 //! - Inconclusive without: a leader
-//! - For servers: No two servers lead the same term in the same known Raft group.
+//! - For servers: No two servers lead the same term. raftbox compares only servers that it knows to be in the same Raft
+//!   group.
 //! - Servers need: logs that name leaders and terms
 
 use super::Status;

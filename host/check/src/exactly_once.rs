@@ -1,5 +1,5 @@
-//! A client's command is executed once, however often it is sent or in the log (thesis, 6.3). Only different results
-//! reveal a second execution.
+//! A client's command is executed once, even if the client retries it or the log has it twice (thesis, 6.3). raftbox
+//! notices a second execution only if it gives a different result.
 //!
 //! A client that gets no answer sends its command again. A node must then return the first result, or refuse. So a
 //! command was executed twice if it returned two results, and the first execution had an effect. `Checkers` pass on two

@@ -45,7 +45,7 @@ use raftbox_event::{EventNumber, NodeId, SERVERS_MAX, printable};
 use raftbox_observe::{EventRef, Observed, facts};
 use std::ops::Range;
 
-/// Each fact is readable. Otherwise the run has no result; this property never fails it.
+/// raftbox can parse each `@raft` line that a server prints. If it cannot, the run has no result, but does not fail.
 ///
 /// - Servers need: printed facts
 pub(crate) const NAME: &str = "raft-facts";

@@ -1,5 +1,5 @@
-//! No guest panics, uses a bad pointer or exceeds a limit. A crash that the scenario causes is no trap, and a
-//! deliberate halt is excused.
+//! No guest panics, uses a bad pointer or exceeds a limit. A crash that the scenario causes does not count, and neither
+//! does a guest that halts on purpose.
 //!
 //! A *guest* is a Raft node that runs as WebAssembly, and all these mistakes end it with a trap. A guest can also
 //! *halt*: it stops on purpose, for example after a failed sync. The run lists each halt as an *excuse*, a failure that

@@ -1,5 +1,6 @@
-//! A truncation or an installed snapshot removes a durable entry only if a leader of the node's term, or of a later
-//! one, lacks it (paper, figures 2 and 13). A leader may have counted that copy for a commit.
+//! A node keeps the durable entries that match its leader's log, because the leader may have counted them for a commit
+//! (paper, figures 2 and 13). A truncation or an installed snapshot may remove an entry only if a leader of the node's
+//! term, or of a later term, lacks that entry.
 //!
 //! ```text
 //! S2 has saved the entries 1 to 6 of its leader.

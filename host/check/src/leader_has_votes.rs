@@ -1,5 +1,5 @@
-//! A leader has the durable votes of a quorum in its term (paper, 5.2). If it notes the votes that it receives, only
-//! those count.
+//! A node leads a term only if a quorum has voted for it, and has saved those votes (paper, 5.2). If the leader reports
+//! the votes that it receives, only those count.
 //!
 //! A vote is also durable if its node has saved a later term before it sent the vote.
 //!

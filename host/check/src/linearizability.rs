@@ -1,5 +1,6 @@
-//! Each operation of a client could have taken effect at one moment between its request and its answer (paper, 8). If
-//! the check of a key needs more than 64 MiB, the verdict is `unknown`.
+//! Clients see the cluster as one copy of the data, without stale reads or lost writes (paper, 8). Each operation must
+//! seem to take effect at one instant between its request and its answer. If the check of a key needs more than 64 MiB,
+//! the verdict is `unknown`.
 //!
 //! ```text
 //! C1   |-- put x 1 --|   |-- put x 2 --|

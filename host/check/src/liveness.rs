@@ -1,6 +1,7 @@
-//! After the faults, the healed nodes elect a leader, leave any joint configuration, and answer the auditor's read of
-//! each key (paper, 5.6). With `core` in `[faults]` and unchanged members, they must also catch up. They have the time
-//! `settle` for this, and more while they make progress. The followers of a script must also commit and apply entries.
+//! The cluster recovers after the faults (paper, 5.6). The healed nodes must elect a leader, leave any joint
+//! configuration, and answer the auditor's read of each key. They have the time `settle` for this, and more while they
+//! make progress. With `core` in `[faults]`, they must also catch up, unless the members have changed. In a script, the
+//! followers must also commit and apply entries.
 //!
 //! A run has a *fault window*. At its end, the scheduler *heals* at least a majority of the nodes, the *core*. Then one
 //! client, the *auditor*, reads each key. The scheduler ends the run when all is done or the time is over, and this
@@ -24,8 +25,9 @@
 //! Manual steps after the fault window may keep the cluster from recovering, so a failure after them is inconclusive.
 //!
 //! - Inconclusive without: the end of the run
-//! - For servers: A server leads within `settle` after the faults. A missing leader counts only if all members are up,
-//!   and the clients run for 90 % of `settle`. A connected majority must also make progress during the faults.
+//! - For servers: The cluster recovers: a server leads within `settle` after the faults. raftbox reports a missing
+//!   leader only if all members are up, and the clients run for 90 % of `settle`. A connected majority must also make
+//!   progress during the faults.
 //! - Servers need: a client, and logs that name leaders
 
 use super::model::Model;

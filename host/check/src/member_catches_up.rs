@@ -1,5 +1,6 @@
-//! While nothing is broken, the commit index of a member that is behind advances at least once in 2 s (paper, 5.3). A
-//! snapshot can take longer, so receiving more than 16 KiB also counts as progress, for at most `settle`.
+//! A member that is behind catches up (paper, 5.3). While nothing is broken, its commit index must advance at least
+//! once in 2 s. A snapshot can take longer, so for at most `settle`, receiving more than 16 KiB also counts as
+//! progress.
 //!
 //! The checker cuts the run into windows of 2 s, and compares the commit indexes at both ends of each. A fault, a new
 //! leader or new members end a window early, and it is not judged then.
@@ -15,9 +16,9 @@
 //! 4.1).
 //!
 //! - Inconclusive without: a commit of a follower
-//! - For servers: No running member stays behind the others after the faults. With `log.applied`, raftbox takes the
-//!   highest applied index when the clients end, at the latest about halfway through `settle`. Each known member must
-//!   reach it by the end of `settle`.
+//! - For servers: No running member stays behind the others after the faults. With `log.applied`, each known member
+//!   must reach a target index by the end of `settle`. The target is the highest applied index when the clients end, or
+//!   about halfway through `settle` if that is earlier.
 //! - Servers need: a client, and `log.applied` or `state` in `[client]`
 
 use super::calm::Calm;

@@ -1,5 +1,5 @@
-//! A node uses the members of its log or snapshot (thesis, 4.1). A change may count when it is appended, or when it is
-//! applied.
+//! A node uses the configuration of members that its log or snapshot has (thesis, 4.1). A change of members may take
+//! effect either when it is appended or when it is applied.
 //!
 //! ```text
 //! S2 appends entry 8, which adds S4, and uses the members S1 to S4.

@@ -1,6 +1,7 @@
-//! A leader appends a change of members only after it has committed the previous one, and old and new quorums overlap
-//! (thesis, 4.1 and 4.3). If changes count when they are appended, a new leader can miss a change of an earlier one. So
-//! it adds or removes a voter only after it has committed an entry of its term, or all earlier entries.
+//! A leader appends a change of members only after it has committed the previous change, and old and new quorums must
+//! overlap (thesis, 4.1 and 4.3). If changes take effect when they are appended, a new leader may not know of its
+//! predecessor's last change. So before it adds or removes a voter, it must commit an entry of its own term, or all
+//! earlier entries.
 //!
 //! A joint configuration does not need that commit, and neither does a change of learners.
 //!

@@ -4,7 +4,7 @@
 //! A *guest* is a Raft node written for raftbox. It reports the value of an assertion in a note of the kind `Property`.
 //! A `sometimes` assertion must hold in at least one run, so only a search over many seeds can check it.
 //!
-//! - For servers: No `Always` is false, and no `Unreachable` is reached.
+//! - For servers: Your own assertions hold: no `Always` is false, and no `Unreachable` is reached.
 //! - Servers need: assertions with the SDK of Antithesis
 
 use super::finding::Finding;

@@ -101,8 +101,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::OnceLock;
 
-/// No server or client exits with a non-zero code, panics or loops forever, unless it has an excuse. Each program
-/// starts, and each server stays up. Each client ends within `settle`, and its Go tests pass.
+/// No server or client panics, loops forever or exits with a non-zero code, unless a fault excuses that. Each program
+/// must start, and each server must stay up. Each client must end within `settle`, and a client that consists of Go
+/// tests must pass them.
 ///
 /// - Servers need: nothing
 pub const PROGRAMS: &str = "programs-end-well";
@@ -113,28 +114,29 @@ pub const LIVENESS: &str = crate::liveness::NAME;
 /// The property that each replica gets all entries.
 #[doc(hidden)]
 pub const MEMBER_CATCHES_UP: &str = crate::member_catches_up::NAME;
-/// The history that the programs print is valid.
+/// The history that the clients print is well formed, so that raftbox can check it.
 ///
 /// - Servers need: a history from the built-in client or your own
 pub const HISTORY: &str = "history";
-/// The operator's last change is confirmed within `settle`. If no change of that kind has ever succeeded, the run has
-/// no result instead.
+/// The cluster confirms the operator's last change of members within `settle`. If no change of that kind has ever
+/// succeeded, the run has no result instead of a failure.
 ///
 /// - Servers need: a client, and an `[operator]`
 #[doc(hidden)]
 pub const CHANGE_COMPLETES: &str = "change-completes";
-/// After the faults, each member lists the voters and learners that were confirmed.
+/// After the faults, all members list the same voters and learners: those that the cluster has confirmed to the
+/// operator.
 ///
 /// - Servers need: a client, and `list` in `[operator]`
 #[doc(hidden)]
 pub const MEMBERS_AGREE: &str = "members-agree";
-/// Each value in a line that matches a log rule is readable. Otherwise the run has no result; this property never fails
-/// it.
+/// raftbox can parse each value, such as a term, in a line that matches a log rule. If it cannot, the run has no
+/// result, but does not fail.
 ///
 /// - Servers need: any log rule
 pub const LOG_RULES: &str = "log-rules";
-/// No program fails after it has reached a limit of the simulated machine, such as its 4 GiB of addresses. Otherwise
-/// the run has no result; this property never fails it.
+/// The programs stay within the limits of the simulated machine, such as its 4 GiB of addresses. If a program fails
+/// after it has reached such a limit, the run has no result instead of a failure.
 ///
 /// - Servers need: nothing
 #[doc(hidden)]

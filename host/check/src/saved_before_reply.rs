@@ -1,5 +1,5 @@
-//! A vote or an acknowledgement leaves a node only after it is durable (paper, figure 2). A leader may send its entries
-//! while it writes them (thesis, 10.2.1).
+//! A node sends a vote or an acknowledgement only after it has synced that vote or those entries to its disk (paper,
+//! figure 2). A leader may send its own entries while it still writes them (thesis, 10.2.1).
 //!
 //! The rule compares each reply, as it leaves, with the node's durable state. So it needs no crash to find the mistake.
 //!

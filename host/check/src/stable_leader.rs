@@ -1,5 +1,5 @@
-//! While nothing is broken, a leader stays (paper, 5.2). A script fails if two leaders in one such period lose their
-//! terms to timeouts that no delay explains. Other guests get a warning.
+//! A leader stays in office while nothing is broken (paper, 5.2). A script fails if, in one such period, two leaders
+//! are deposed by election timeouts that no delay explains. Other guests only get a warning.
 //!
 //! A slow network or disk can depose a correct leader. So a timeout is needless only if the leader's last message has
 //! arrived, and the leader waits for no sync. Then only a timer can be wrong: the leader's or the follower's.

@@ -15,7 +15,8 @@
 //! ```
 //!
 //! - Inconclusive without: an applied entry, a commit
-//! - For servers: All hashes at the same index are equal, also across a restart.
+//! - For servers: All replicas have the same data after they have applied the same entry. raftbox compares the hashes
+//!   that the servers print for each index, also across a restart.
 //! - Servers need: `log.applied` with `{hash}`
 
 use super::Status;
