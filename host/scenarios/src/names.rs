@@ -74,7 +74,7 @@ impl FromStr for Target {
             ("crashed", _) => Ok(Self::Crashed),
             ("follower", _) => Ok(Self::Node(FOLLOWER)),
             (_, Ok(Name(Endpoint::Node(node)))) => Ok(Self::Node(node)),
-            _ => Err(format!("is {text:?}; expected a node such as \"S1\", \"leader\" or \"crashed\"")),
+            _ => Err(format!("is {text:?}; expected a node such as \"S1\", \"leader\", \"follower\" or \"crashed\"")),
         }
     }
 }
@@ -115,7 +115,7 @@ impl fmt::Display for Jump {
 }
 
 as_text!(Name, "a node such as \"S1\" or a client such as \"C1\"");
-as_text!(Target, "a node such as \"S1\", \"leader\" or \"crashed\"");
+as_text!(Target, "a node such as \"S1\", \"leader\", \"follower\" or \"crashed\"");
 as_text!(Jump, "a time with its unit, for example \"150ms\" or \"-1s\"");
 
 /// The name of a message in a file: `S1->S2#7` is message 7 from S1 to S2. The messages of each link count from 0.
