@@ -8,25 +8,27 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Clients {
-    /// The number of clients, 1 to 64. One more client, the auditor, reads all keys at the end.
+    /// The number of clients, 1 to 64. One more client reads all keys at the end of the run.
     pub count: u32,
     /// The time between an answer and the client's next operation.
     pub think: Spans,
     /// How long a client waits for an answer before it tries another node.
     pub timeout: Span,
-    /// The tries for one operation, 1 to 1000. After the last one, its outcome is unknown.
+    /// How often a client tries one operation, 1 to 1000. After the last try, the outcome counts as unknown.
     pub attempts: u32,
-    /// The most operations of each client; 0 for no limit.
+    /// The number of operations after which a client stops. 0 means no limit.
     pub operations: u64,
-    /// The number of keys of each kind, 1 to 1000: `a0`… for appends, `c0`… for counters, and `r0`… for the rest.
+    /// The number of keys of each kind, 1 to 1000. Appends use the keys `a0`, `a1` and so on. The keys of increments
+    /// begin with `c`, and those of all other operations with `r`.
     pub keys: u32,
     /// The size of values in put and compare-and-set, at most 64 KiB. The built-in node needs an `arena` of 64 times
     /// this, plus 4 KiB.
     pub value: Size,
-    /// The weights of append, increment, get, put, delete and compare-and-set.
+    /// How often clients choose each operation. The six weights are for append, increment, get, put, delete and
+    /// compare-and-set.
     pub mix: [u32; 6],
-    /// The weights of reads through the log, by read index, by lease, and from a node's own data.
-    /// Default: `[1, 0, 0, 0]`.
+    /// How often clients choose each way to read. The four weights are for reads through the log, by read index, by
+    /// lease, and from a node's own data. Default: `[1, 0, 0, 0]`.
     #[serde(skip_serializing_if = "is_through_the_log")]
     pub reads: [u32; 4],
     /// Whether clients only read and write single digits under the keys `x`, `y` and `z`, which is easier to watch.

@@ -14,11 +14,11 @@ const FIRST_DAY: Date = date(2026, 1, 1);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Clocks {
-    /// How far each clock is ahead at the start.
+    /// How far a clock is ahead at the start. Each node draws its own value from this range.
     pub ahead: Spans,
-    /// The most that each clock runs fast or slow, in parts per million, up to 900000.
+    /// How much too fast or too slow a clock can run, in parts per million. 10000 is 1 %, and the limit is 900000.
     pub drift: u32,
-    /// For programs: The day on which the run starts. Set it if your certificates need another one.
+    /// For programs: The day on which the run starts. Set it if your certificates are not valid on the default day.
     /// Default: `"2026-01-01"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub date: Option<Spelled<Date>>,

@@ -17,27 +17,27 @@ pub struct Disk {
     /// How long a sync takes.
     pub sync: Spans,
     /// The chance that an unsynced sector survives a crash. With `"0"`, a crash loses all unsynced data. With any other
-    /// value, every second crash on average imitates a disk that writes in order: it keeps the writes up to a random
-    /// point, and loses the rest. Default: `"0"`; for programs `"1/2"`.
+    /// value, writes can be torn or reordered. About half of those crashes imitate a disk that writes in order instead:
+    /// they keep all writes up to a random point, and lose the rest. Default: `"0"`, or for servers `"1/2"`.
     pub survive: Ratio,
     /// Each `[[disk.node]]` gives one node another disk.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub node: Vec<NodeDisk>,
-    /// For programs: When a new, renamed or removed file is durable. With `"posix"`, that needs a sync of its folder.
-    /// With `"ext4"`, a sync of any folder or changed file is enough. Default: `"ext4"` in even seeds, `"posix"` in odd
-    /// seeds.
+    /// For programs: Which sync makes the creation, renaming or removal of a file durable. With `"posix"`, only a sync
+    /// of its folder does. With `"ext4"`, a sync of any folder or of any changed file is enough. Default: `"ext4"` in
+    /// even seeds, `"posix"` in odd seeds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub names: Option<NameRule>,
-    /// For programs: The room for the files that a machine writes to, from 1 MiB to 16 GiB. Default: `"4GiB"`.
+    /// For programs: The disk space for the files that a machine writes to, from 1 MiB to 16 GiB. Default: `"4GiB"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub size: Option<Size>,
-    /// For programs: Whether the data of a failed sync stays unsaved after a restart of the program, as on ext4. Few
-    /// programs survive that.
+    /// For programs: Whether the data of a failed sync stays unsaved even after the program has restarted, as on ext4.
+    /// Few programs survive that.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub stale_cache: bool,
-    /// For programs: Files in which the fault `rot` may change any durable byte. A pattern matches the end of a path:
-    /// `["*.blk"]`. Without this key, the fault changes only bytes that were synced before a later durable write, so
-    /// the damage differs from a torn write.
+    /// For programs: The files in which the fault `rot` may change any durable byte, such as `["*.blk"]`. A pattern
+    /// matches the end of a path. Without this key, `rot` changes only bytes that were synced before a later durable
+    /// write, so that a server can distinguish the damage from a torn write.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rot: Vec<String>,
 }
@@ -58,10 +58,10 @@ keywords! {
 pub struct NodeDisk {
     /// The node, such as `"S1"`.
     pub node: step::Name,
-    /// Replaces `sync` of `[disk]`.
+    /// How long a sync takes on this disk. It replaces `sync` of `[disk]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sync: Option<Spans>,
-    /// Replaces `survive` of `[disk]`.
+    /// The chance that an unsynced sector survives on this disk. It replaces `survive` of `[disk]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub survive: Option<Ratio>,
 }

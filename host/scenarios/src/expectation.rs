@@ -24,12 +24,14 @@ use std::fmt;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Expect {
-    /// The properties that the run must violate, except `own-properties` and those of programs. All others must hold.
+    /// The properties that the run must violate. All others must hold. You cannot list `own-properties`, or a property
+    /// that only servers have.
     pub violates: Vec<String>,
-    /// Facts that must be true at the end of `for`, before the faults are healed: `["commit of S1 = 4"]`.
+    /// Conditions that must be true at the end of `for`, before raftbox repairs the faults, such as
+    /// `["commit of S1 = 4"]`.
     pub facts: Vec<Fact>,
-    /// Whether the facts need guests whose new leaders append an empty entry. For other guests, they are not
-    /// applicable.
+    /// Whether `facts` assumes that a new leader appends an empty entry. If a guest does the opposite, the unmet
+    /// conditions are not applicable. Only guests have this key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub no_op: Option<bool>,
 }

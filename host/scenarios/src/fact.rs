@@ -51,13 +51,14 @@ enum Relation {
     DoesNotReach,
     /// `S2 has voted for S1`: The disk of S2 has this vote for its current term.
     VotedFor,
-    /// `S1 has printed ready`: The program has printed a line with this text.
+    /// `S1 has printed ready`: The server has printed a line that contains "ready", at any time so far.
     HasPrinted,
-    /// `S1 prints ready`: The program has printed such a line just now, in the last turn.
+    /// `S1 prints ready`: The server has printed such a line just now.
     Prints,
-    /// `S1 does something rare`: The program has just done something at which the fault `rare` aims.
+    /// `S1 does something rare`: The server has just done something that no server has done before in this run.
     DoesRare,
-    /// `S1 reports install`: The server's tap, or a line that it prints, has just reported a fact of this kind.
+    /// `S1 reports install`: The server has just reported a fact of this kind, through its Raft library or a printed
+    /// line.
     Reports,
 }
 

@@ -91,55 +91,57 @@ macro_rules! faults {
         #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(default, deny_unknown_fields)]
         pub struct Faults {
-            /// The time at which random faults begin. `[network]` and a guest's `sites` apply in the whole fault
-            /// window.
+            /// The time at which random faults begin. It does not delay the keys of `[network]` or the `sites` of a
+            /// guest, which apply in the whole fault window.
             pub from: Span,
-            /// The time at which they end. Default: the end of `for`.
+            /// The time at which random faults end. Default: the end of `for`.
             pub until: Span,
-            /// A fact to wait for, such as `"a leader is known"`. `from` and `until` count from then. The run fails if
-            /// it is never true.
+            /// A condition for which the faults wait, such as `"a leader is known"`. `from` and `until` then count from
+            /// the moment at which it becomes true. If that never happens, the run fails.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub once: Option<Fact>,
-            /// The time of an election of servers, such as `"400ms"`, which scales all times of the profile `chaos`.
-            /// `"400ms from 2s"` also has the time of the first leader. Default: measured.
+            /// How long your servers take to elect a leader, such as `"400ms"`. The profile `chaos` scales all its
+            /// times by this value. Write `"400ms from 2s"` if the first leader needs 2 s. Only servers have this key.
+            /// Default: measured.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub pace: Option<Pace>,
-            /// Whether each seed has its own mix, because some bugs never show if every fault happens all the time. A
-            /// seed leaves out some kinds, and varies the rates of the others and of `[network]`. Half of the seeds set
-            /// `disk.survive` to 0 or 1.
+            /// Whether each seed gets its own mix of faults (swarm testing). Some bugs never show if every kind happens
+            /// all the time. So a seed leaves out some kinds, and varies the rates of the others and of `[network]`.
+            /// Half of the seeds also set `disk.survive` to 0 or 1.
             #[serde(skip_serializing_if = "Not::not")]
             pub swarm: bool,
-            /// With `swarm`, each seed draws one of these factors, and its faults come that many times as often. A
-            /// dense seed has two lulls, in which clients can succeed. A seed with moves keeps the factor 1. A single
-            /// factor also applies without `swarm`. Default: `[1]`.
+            /// Factors for the rate of all faults, of which each seed draws one. With 3, faults come three times as
+            /// often. A seed with a factor above 1 has two pauses without new faults, in which clients can succeed. A
+            /// seed with moves keeps the factor 1. A list of several factors needs `swarm`. Default: `[1]`.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub density: Vec<u32>,
-            /// Each seed draws one of these factors. The built-in client then pauses that many times as long between
-            /// its operations, until the faults end. A seed with moves takes the largest factor, and any other seed
-            /// with an operator the smallest. Default: `[1]`.
+            /// Factors for the pauses of the built-in client of servers, of which each seed draws one. With 4, the
+            /// client waits four times as long between its operations, until the faults end. A seed with moves takes
+            /// the largest factor. In a cluster with an operator, all other seeds take the smallest. Default: `[1]`.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub client_slowdown: Vec<u32>,
-            /// Whether random large steps follow those of the file. Only guests can *walk*, and `sites` is then their
-            /// only random fault.
+            /// Whether the run is a *walk*: random large steps, which follow the steps of the file. Only guests can
+            /// walk. A walk can have no kind of random fault except `sites`.
             #[serde(skip_serializing_if = "Not::not")]
             pub walk: bool,
             /// Whether a walk also elects a deposed leader again, and then delivers acknowledgements from its earlier
             /// term. That needs five voters. The profile `deep` sets it.
             #[serde(skip_serializing_if = "Not::not")]
             pub comebacks: bool,
-            /// Whether `replace` wipes a guest's disk as soon as its removal is committed, and also happens in runs
-            /// with the fault `members`. Even a correct Raft can then violate properties.
+            /// Whether `replace` erases the disk of a guest as soon as its removal is committed, without further
+            /// precautions. `replace` then also happens in runs with the fault `members`. Even a correct Raft can
+            /// violate properties with this key.
             #[serde(skip_serializing_if = "Not::not")]
             pub unsafe_replace: bool,
-            /// Whether raftbox may heal only a majority after the fault window, which must then serve clients alone.
-            /// Programs ignore it.
+            /// Whether raftbox may heal only a majority of the guests after the fault window. That majority must then
+            /// serve the clients alone. Servers ignore this key.
             #[serde(skip_serializing_if = "Not::not")]
             pub core: bool,
             /// The number of voters that `rot`, `misdirect`, `lie`, `wipe` and `swap` may damage. Default: the largest
             /// minority.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub budget: Option<u32>,
-            /// The kinds that are switched off. A seed mixes the other kinds as before.
+            /// The kinds that are switched off. Each seed keeps its mix of the other kinds.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub without: Vec<String>,
             $($(#[$about])* #[serde(skip_serializing_if = "Option::is_none")] pub $key: Option<$type>,)*
@@ -209,19 +211,20 @@ macro_rules! faults {
 
 // `swarm` draws for the rows in this order, so a new row belongs at the end, with the highest number plus one.
 faults! {
-    /// A node crashes and restarts. It can lose unsynced writes.
+    /// A node loses power, and restarts after `lasts`. It can lose its unsynced writes.
     crash: Crashes = Crash(1) [Machine, Required],
-    /// A node stops running, and loses nothing.
+    /// A node stops running, and resumes after `lasts`. It loses nothing.
     pause: Recurring = Pause(2) [Machine],
-    /// The nodes are split into groups.
+    /// The nodes are split into groups that cannot reach each other.
     partition: Partitions = Partition(3) [Cut],
     /// One direction of one link is cut.
     one_way: Recurring = OneWay(4) [Cut],
-    /// A clock jumps, and then runs fast or slow. raftbox cannot judge leases across a jump, or beyond `lease_drift`.
+    /// A node's clock jumps, and then runs too fast or too slowly. raftbox cannot check the leases of a guest across a
+    /// jump, or with more drift than its `lease_drift`.
     clock: ClockFaults = Clock(5) [Machine],
-    /// A node receives nothing from other nodes.
+    /// A node receives nothing from other nodes, but can still send.
     deaf: Recurring = Deaf(7) [Cut],
-    /// No other node receives anything from a node.
+    /// The messages of a node reach no other node, but it still receives theirs.
     mute: Recurring = Mute(8) [Cut],
     /// A link is cut and heals, again and again.
     flap: Flaps = Flap(9) [Cut],
@@ -229,20 +232,21 @@ faults! {
     jam: Recurring = Jam(10) [Delay],
     /// Messages in one direction of one link take longer.
     clog: Slows = Clog(11) [Delay],
-    /// Messages to several nodes take longer, with staggered starts and ends.
+    /// Messages to several nodes take longer. The delays begin and end at a different time for each node.
     swizzle: Slows = Swizzle(12) [Delay],
     /// Messages to and from one node take longer.
     slow: Slows = Slow(13) [Delay],
-    /// A disk does not answer syncs.
+    /// A node's disk completes no sync until the fault ends.
     stall: Recurring = Stall(14) [Machine],
-    /// A node's next sync fails. After `lasts`, raftbox restarts the node if it has stopped. If it stops only later, it
-    /// can stay down until the fault window ends.
+    /// A node's next sync fails. If the node has stopped by the end of `lasts`, raftbox restarts it. A node that stops
+    /// later can stay down until the fault window ends.
     sync_fails: Recurring = SyncFails(15) [Machine],
-    /// The next write fails, and a stopped node restarts in the same way.
+    /// A node's next write fails. If the node has stopped by the end of `lasts`, raftbox restarts it.
     write_fails: Recurring = WriteFails(16) [Machine],
-    /// A disk is full. After `lasts` it has room again, and a stopped node restarts.
+    /// A node's disk is full. After `lasts` it has room again, and raftbox restarts the node if it has stopped.
     full: Recurring = Full(17) [Machine],
-    /// A durable byte changes. A node with checksums can detect the damage, and may halt permanently.
+    /// One durable byte on a disk changes (bit rot). A node with checksums can detect the damage, and may stop
+    /// permanently.
     rot: Rare = Rot(18) [Machine, Lasting],
     /// A write goes to another place in its file, and the disk reports success.
     misdirect: Rare = Misdirect(19) [Machine, Lasting, Required],
@@ -250,52 +254,59 @@ faults! {
     lie: Recurring = Lie(20) [Machine, Lasting, Required],
     /// A node crashes, and restarts with an empty disk.
     wipe: Recurring = Wipe(21) [Machine, Lasting, Required],
-    /// Two nodes crash, and restart with each other's disks. It needs a `budget` of at least 2. With 2, half of the
-    /// swaps are skipped.
+    /// Two nodes crash, and restart with each other's disks. This needs a `budget` of at least 2. With exactly 2, half
+    /// of the swaps are skipped.
     swap: Recurring = Swap(22) [Lasting, Required],
-    /// The fault points of a guest fire, or the failpoints of a Go server.
+    /// Fault points fire. These are lines at which a node offers to take a rare path: the fault points of a guest, or
+    /// the gofail failpoints of a Go server.
     sites: Sites = Sites(0) [],
-    /// The leader is asked to hand over to another node: by a client of guests, or by a lever of a server's tap.
+    /// The leader is asked to transfer its leadership to another node. A guest gets the request from a client. A server
+    /// needs a lever in its Raft library.
     transfer: Rare = Transfer(23) [Request, Lever],
-    /// A client, or the operator of programs, asks to make nodes voters or learners, or to remove them.
+    /// Nodes become voters or learners, or are removed. A guest gets the request from a client. Servers need an
+    /// `[operator]`.
     members: Rare = Members(24) [Request],
-    /// A member is removed, and joins again with an empty disk. Guests need three voters, and omit it in runs with
-    /// `members`.
+    /// A member is removed, and joins again with an empty disk. Servers need an `[operator]`. Guests need three voters,
+    /// and skip this fault in runs with `members`.
     replace: Recurring = Replace(25) [Request],
-    /// A node is asked in the same way to take a snapshot. A server mostly trims its log too.
+    /// A node is asked to take a snapshot. A guest gets the request from a client. A server needs a lever in its Raft
+    /// library, and usually trims its log too.
     compact: Compactions = Compact(26) [Request, Lever],
-    /// Two or three other kinds of the run happen at nearly the same time: any but `sites`, `replace`, levers and
-    /// those of programs.
+    /// Two or three other kinds of the run happen at nearly the same time. A burst never has `sites`, `replace`, a
+    /// fault that uses a lever, or a kind that only servers have.
     burst: Bursts = Burst(27) [],
-    /// For programs: A program gets SIGKILL, and restarts. Its machine stays on, so its writes stay and its connections
-    /// close.
+    /// For programs: A server gets SIGKILL, and restarts after `lasts`. Unlike in a crash, its machine stays on. So its
+    /// unsynced writes are not lost, and its connections are closed.
     kill: Recurring = Kill(28) [ProgramsOnly, Machine],
-    /// For programs: The same with SIGTERM. A program that still runs after `lasts` gets SIGKILL.
+    /// For programs: A server gets SIGTERM, and restarts after `lasts`. If it still runs by then, it gets SIGKILL
+    /// first.
     terminate: Recurring = Terminate(29) [ProgramsOnly, Machine, Required],
-    /// For programs: A majority of the machines, or more, crash at once.
+    /// For programs: A majority of the machines, or all of them, lose power at once.
     blackout: Recurring = Blackout(30) [ProgramsOnly, Machine, Mixed],
-    /// For programs: Two groups are connected only through one server.
+    /// For programs: The servers are split into two groups, and only one server still reaches both.
     bridge: Recurring = Bridge(31) [ProgramsOnly, Cut],
     /// For programs: The leader crashes, pauses or is cut off. To end this fault, raftbox restarts all crashed servers,
     /// resumes all paused ones, or heals all links.
     leader: Recurring = Leader(32) [ProgramsOnly, Machine, Mixed],
     /// For programs: A server crashes, pauses or is cut off right after it prints one of `lines`.
     after: AfterLines = After(33) [ProgramsOnly, Machine, Required, Mixed],
-    /// For programs: One more server gets SIGTERM, and restarts as its next version, with its old files.
+    /// For programs: One more server is upgraded. It gets SIGTERM, and restarts as its next version, with its old
+    /// files.
     upgrade: Recurring = Upgrade(34) [ProgramsOnly, Required],
     /// For programs: A random server crashes as soon as it does something that no server has done in this run, such as
     /// the first rename of a file. `crash = false` switches this off too.
     rare: Recurring = Rare(35) [ProgramsOnly, Machine, Mixed],
-    /// For programs: A server waits before it applies entries, or before it saves a snapshot. It needs a lever of its
-    /// tap.
+    /// For programs: A server waits before it applies entries, or before it saves a snapshot. This needs a lever in its
+    /// Raft library.
     lag: Recurring = Lag(36) [ProgramsOnly, Machine, Lever],
-    /// For programs: A move, which is a sequence of faults that waits for states. It needs facts and a client. With
-    /// `swarm`, only some seeds have moves, and those have hardly any other fault.
+    /// For programs: raftbox runs a *move*, a built-in sequence of faults and requests that leads to one dangerous
+    /// situation. Moves need a client, and servers that report their Raft state. With `swarm`, only some seeds have
+    /// moves, and those seeds have hardly any other fault.
     moves: Moves = Moves(37) [ProgramsOnly, Mixed],
-    /// For programs: A read of a file fails with `EIO`. Most such faults also kill and restart the server, so that it
-    /// reads. After `lasts`, raftbox restarts the server if it has stopped.
+    /// For programs: One read of a file fails with `EIO`. Servers mostly read when they start, so this fault usually
+    /// kills and restarts the server too. If the server has stopped by the end of `lasts`, raftbox restarts it.
     read_fails: Recurring = ReadFails(38) [ProgramsOnly, Machine],
-    /// For programs: The same for an `open`, which fails with "too many open files".
+    /// For programs: One `open` fails with "too many open files". Otherwise this fault is like `read_fails`.
     open_fails: Recurring = OpenFails(39) [ProgramsOnly, Machine],
 }
 
@@ -368,7 +379,7 @@ macro_rules! kinds {
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(deny_unknown_fields)]
         pub struct $name {
-            /// The mean time between two faults of the kind, at least 1 ms.
+            /// The mean time between two faults of this kind in the whole cluster, at least 1 ms.
             pub every: Span,
             $($(#[$key_about])* pub $key: $type,)*
         }
@@ -391,12 +402,14 @@ kinds! {
     }
     /// Crashes.
     Crashes {
-        /// The range of their durations. `until` cuts them short, except for `replace`, `upgrade`, `after` and `rare`.
+        /// How long each fault lasts, as a time or a range. `faults.until` ends a fault early, except for `replace`,
+        /// `upgrade`, `after` and `rare`.
         lasts: Spans,
-        /// The share of crashes in the middle of a node's work. Default: `"0"`.
+        /// The share of crashes that hit a node in the middle of its work, such as between a write and its sync. The
+        /// other crashes hit a node while it waits. Default: `"0"`.
         #[serde(default = "never")]
         within_turn: Ratio,
-        /// The share of crashes that recur within 0.3 s of the restart. Default: `"0"`.
+        /// The share of crashes after which the node crashes again, within 0.3 s of its restart. Default: `"0"`.
         #[serde(default = "never", skip_serializing_if = "Ratio::is_never")]
         again: Ratio,
     }
@@ -404,7 +417,7 @@ kinds! {
     Partitions {
         /// The duration.
         lasts: Spans,
-        /// The most groups of a partition. Default: `2`.
+        /// The largest number of groups in a `partition`. Default: `2`.
         #[serde(default = "default_groups", skip_serializing_if = "is_default_groups")]
         groups: u32,
     }
@@ -412,7 +425,7 @@ kinds! {
     Flaps {
         /// The duration.
         lasts: Spans,
-        /// How long the link stays cut or healed each time, at least 1 ms.
+        /// How long the link of `flap` stays cut or healed each time, at least 1 ms.
         period: Spans,
     }
     /// Slow links and nodes.
@@ -424,7 +437,8 @@ kinds! {
     }
     /// Requests for snapshots.
     Compactions {
-        /// Log sizes. Each seed draws one as `snapshot_bytes`, which overrides `[draw]` and `[node]`. Default: none.
+        /// A list of log sizes at which guests take snapshots. Each seed draws one as the setting `snapshot_bytes`, and
+        /// overrides `[draw]` and `[node]` with it. Default: none.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         at: Vec<Size>,
     }
@@ -432,25 +446,25 @@ kinds! {
     Moves {
         /// The longest time for which a move waits for one state.
         patience: Span,
-        /// The names of the moves. Default: all.
+        /// The names of the moves that may happen. Default: all.
         #[serde(default = "all_moves")]
         only: Vec<String>,
-        /// Whether each move draws a further request, and sometimes a second fault. With `swarm`, the messages and
-        /// syncs of such seeds are quick, and they are three in eight unless the cluster has an operator.
-        /// Default: `false`.
+        /// Whether moves get a further request, and sometimes a second fault. With `swarm`, this also makes messages
+        /// and syncs quick in the seeds with moves. Three of eight seeds then have moves instead of two, unless the
+        /// cluster has an operator. Default: `false`.
         #[serde(default, skip_serializing_if = "Not::not")]
         vary: bool,
     }
     /// Faults that happen close together.
     Bursts {
-        /// The longest time in which the faults of a burst begin.
+        /// The time within which all faults of a `burst` begin.
         within: Span,
     }
     /// Wrong clocks.
     ClockFaults {
         /// How far a clock jumps, forward or back.
         jump: Spans,
-        /// The largest drift from then on in either direction, in parts per million.
+        /// How much too fast or too slow a clock can run after its jump, in parts per million.
         drift: u32,
     }
 }
@@ -459,9 +473,9 @@ kinds! {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Sites {
-    /// The share of fault points that are active in a run.
+    /// The share of the fault points of `sites` that are active in a run.
     pub active: Ratio,
-    /// The share of visits to an active fault point that fire.
+    /// The chance that an active fault point fires when a node reaches it.
     pub fires: Ratio,
 }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Network {
-    /// How long a message takes.
+    /// How long a message takes from its sender to its receiver.
     pub latency: Spans,
     /// Each `[[network.link]]` gives one direction of one link another latency.
     pub link: Vec<LinkLatency>,
@@ -16,27 +16,28 @@ pub struct Network {
     pub loss: Ratio,
     /// The share of messages that arrive twice.
     pub duplicate: Ratio,
-    /// The share of messages that later ones can overtake. The others arrive in order.
+    /// The share of messages that later ones can overtake. All other messages arrive in order.
     pub reorder: Ratio,
-    /// How much longer these take.
+    /// How much longer the messages of `reorder` take.
     pub reorder_delay: Spans,
-    /// The share of lost messages that arrive after all.
+    /// The share of the lost messages that arrive after all, much later. It needs `loss`.
     pub late: Ratio,
-    /// How much later these arrive.
+    /// How much later the messages of `late` arrive.
     pub late_delay: Spans,
-    /// The share of messages between nodes that arrive with a changed byte.
+    /// The share of messages between nodes that arrive with one changed byte.
     #[serde(skip_serializing_if = "Ratio::is_never")]
     pub corrupt: Ratio,
-    /// The share of messages that take much longer. Later messages on the link wait behind them.
+    /// The share of messages that hit a latency spike. Later messages on the same link wait behind them. It needs
+    /// `spike_delay`.
     #[serde(skip_serializing_if = "Ratio::is_never")]
     pub spike: Ratio,
-    /// How much longer these take.
+    /// How much longer the messages of `spike` take.
     #[serde(skip_serializing_if = "Spans::is_zero")]
     pub spike_delay: Spans,
-    /// The size that a link carries in a second, in each direction. Default: no limit.
+    /// How much data a link carries per second in each direction, such as `"1MiB"`. Default: no limit.
     #[serde(skip_serializing_if = "Size::is_zero")]
     pub bandwidth: Size,
-    /// The size that can wait for a link with a `bandwidth`. Further messages are lost. Default: no limit.
+    /// How much data can wait for a link with a `bandwidth`. Further messages are lost. Default: no limit.
     #[serde(skip_serializing_if = "Size::is_zero")]
     pub queue: Size,
 }

@@ -42,14 +42,15 @@ const SETTINGS: &[(&str, SettingKind)] = &[
     ("check_quorum", SettingKind::Switch),
     // A node ignores vote requests while it hears from a leader (thesis, 4.2.3). Default: `true`.
     ("sticky_leader", SettingKind::Switch),
-    // A leader steps down if its disk has not answered for this time. 0: never. Default: `"2s"`.
+    // A leader steps down if its disk has not answered for this time. With 0, it never does. Default: `"2s"`.
     ("disk_stall", SettingKind::Time),
     // A leader answers lease reads at once while no other node can be elected (thesis, 6.4.1). It needs
     // `sticky_leader`. Default: `false`.
     ("lease", SettingKind::Switch),
-    // The clock drift that a lease allows for, in parts per million. Nodes cannot check it. Default: `10000`.
+    // The largest clock drift with which a lease is still safe, in parts per million. Nodes cannot check that their
+    // clocks keep to it. Default: `10000`.
     ("lease_drift", SettingKind::Number),
-    // The most unanswered appends with entries to one follower. Default: `16`.
+    // How many appends with entries a leader sends to one follower before it waits for an answer. Default: `16`.
     ("inflight_max", SettingKind::Number),
     // The most entries in one append. Default: `64`.
     ("batch_entries", SettingKind::Number),
@@ -61,15 +62,16 @@ const SETTINGS: &[(&str, SettingKind)] = &[
     ("log_bytes", SettingKind::Size),
     // A leader refuses commands while its uncommitted entries are larger. Default: 1/2 of `log_bytes`.
     ("uncommitted_bytes", SettingKind::Size),
-    // A node takes a snapshot after it has applied entries of this size, up to 1/2 of `log_bytes`. 0: on request.
-    // Default: 1/4 of `log_bytes`.
+    // A node takes a snapshot after it has applied entries of this total size. The limit is 1/2 of `log_bytes`. With 0,
+    // it takes snapshots only on request. Default: 1/4 of `log_bytes`.
     ("snapshot_bytes", SettingKind::Size),
-    // The most entries that stay behind a snapshot, for slow followers. They fill at most 1/2 of `snapshot_bytes`.
-    // Default: `256`.
+    // How many entries a node keeps in its log after a snapshot, for slow followers. They fill at most 1/2 of
+    // `snapshot_bytes`. Default: `256`.
     ("snapshot_keep", SettingKind::Number),
     // The most open client sessions. A new one replaces the least recently used. Default: `1024`.
     ("sessions_max", SettingKind::Number),
-    // A session expires if it is unused for this time, by the times in the log. 0: never. Default: `"1h"`.
+    // A session expires if it is unused for this time, measured by the timestamps in the log. With 0, it never expires.
+    // Default: `"1h"`.
     ("session_expiry", SettingKind::Time),
 ];
 

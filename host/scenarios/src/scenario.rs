@@ -50,42 +50,46 @@ pub const CLIENTS_MAX: u32 = 64;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Scenario {
-    /// The name in reports. Default: `"unnamed"`; for programs the name of the file.
+    /// The name of the scenario in reports. Default: `"unnamed"`, or for servers the name of the file.
     pub name: String,
     /// A description in one or two sentences.
     pub about: String,
-    /// The profile that supplies the keys which the file leaves out.
+    /// The built-in set of values for all keys that the file leaves out.
     pub profile: String,
     /// The number of nodes, 1 to 9.
     pub nodes: u32,
-    /// The number of voters at the start, from S1 on. The others can become members later.
-    /// Default: all except `learners`; a walk draws it.
+    /// The number of nodes that are voters at the start, counted from S1. The other nodes can become members later.
+    /// With the profile `deep`, each seed draws this number. Default: all nodes except `learners`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub voters: Option<u32>,
-    /// The *fault window*: how long clients send requests and faults happen.
+    /// The length of the fault window, in which clients send requests and faults happen.
     #[serde(rename = "for")]
     pub duration: Span,
-    /// How long the cluster may then take to recover.
+    /// How long the cluster may take to recover after the fault window.
     pub settle: Span,
     /// The memory of each guest, from 1 MiB to 256 MiB.
     pub arena: Size,
-    /// Settings of all nodes. A name has lowercase letters, digits and `_`. A value is one line of at most 1,024 bytes.
+    /// Settings that all nodes get. A name can have lowercase letters, digits and `_`. A value is one line of at most
+    /// 1,024 bytes.
     pub node: BTreeMap<String, Setting>,
-    /// Settings with a list of values, of which each seed draws one: `batch_entries = [1, 8, 64]`. `[node]` and `--set`
-    /// take precedence. An empty list leaves the default.
+    /// Settings whose value differs from seed to seed. Each seed draws one value of a list such as
+    /// `batch_entries = [1, 8, 64]`. `[node]` and `--set` take precedence. With an empty list, the setting keeps its
+    /// default.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub draw: BTreeMap<String, Vec<Setting>>,
-    /// The build that all guests run: a broken node such as `"vote_forgotten"`, a module such as `"./old.wasm"` beside
-    /// the file, or `"old"` for the module of `--old`. Default: `"usual"`, the node of `--guest` or the built-in one.
+    /// The build that all guests run. `"usual"` is the module of `--guest`, or else the built-in node. `"old"` is the
+    /// module of `--old`. You can also name a broken node such as `"vote_forgotten"`, or a module such as
+    /// `"./old.wasm"`, relative to the file. Default: `"usual"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guest: Option<String>,
-    /// Other settings or another build for some guests. If several tables set the same thing, the last one wins.
+    /// Each `[[version]]` gives some guests other settings or another build. If several tables set the same thing, the
+    /// last one wins.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub version: Vec<Version>,
-    /// For programs: The program of the servers.
+    /// For programs: The program that the servers run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub program: Option<Program>,
-    /// For programs: The client. Without one, the run ends after `for`.
+    /// For programs: The client that sends requests to the servers. Without one, the run ends after `for`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client: Option<Program>,
     /// The delays and losses of messages.
@@ -94,32 +98,34 @@ pub struct Scenario {
     pub disk: Disk,
     /// The errors of the clocks at the start.
     pub clock: Clocks,
-    /// The clients of guests. A walk chooses their requests itself.
+    /// The simulated clients of guests.
     pub clients: Clients,
     /// Random faults. The seed decides when they happen, and to which nodes.
     pub faults: Faults,
-    /// Each `[[step]]` is an action at an exact moment.
+    /// Each `[[step]]` is a fault or a request at a moment that you choose.
     pub step: Vec<Step>,
-    /// The result that the run must have. Flags such as `--set` and `--nodes` switch it off.
+    /// The result that the run must have. raftbox ignores it if a flag such as `--set` or `--nodes` changes the
+    /// scenario.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expect: Option<Expect>,
-    /// Each `[variant.NAME]` overrides keys other than `name` and `profile`, and adds steps. Run it as `FILE:NAME`.
+    /// Each `[variant.NAME]` is the same scenario with some keys changed. Run it as `FILE:NAME`.
     ///
     /// A scenario that was read is one variant of its file, and has no variants itself. So this field has no data.
     #[serde(skip_serializing, deserialize_with = "variant::passed_over")]
     pub variant: (),
-    /// For programs: A command that runs once. Clients and random faults wait for its end, while the time of `for`
-    /// passes.
+    /// For programs: A command that runs once, to prepare the cluster. Clients and random faults wait until it has
+    /// ended. That wait counts towards `for`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub setup: Option<Program>,
-    /// With `false`, a failure counts even if a fault explains it. Default: `true`.
+    /// Whether raftbox may excuse a failure that a fault explains, such as an exit after an error of the disk. With
+    /// `false`, such a failure fails the run. Default: `true`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub excuses: Option<bool>,
     /// For programs: The number of servers that begin as learners. They are numbered after the voters: with 3 voters,
     /// S4 is the first learner. Default: `0`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub learners: Option<u32>,
-    /// For programs: The requests that change the members.
+    /// For programs: The requests with which a simulated administrator adds and removes servers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub operator: Option<Operator>,
     /// Each `[[known]]` names a failure that raftbox counts, but that does not fail a run.

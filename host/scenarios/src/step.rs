@@ -13,8 +13,8 @@
 //! and each sees the effects of the one before. A manual step after the end of the faults is not healed. It extends the
 //! run by two seconds, in which the *auditor*, the client that checks all keys at the end, reads again.
 //!
-//! The [guide](super::GUIDE), `docs/reference/steps.md`, has an example of every step. A step without effect is not a
-//! mistake, but is reported as a remark of the scheduler.
+//! The [guide](super::GUIDE) has an example of every step. A step without effect is not a mistake, but is reported as a
+//! remark of the scheduler.
 
 mod act;
 mod describe;
@@ -51,14 +51,15 @@ pub struct Step {
 /// The time of a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum When {
-    /// `at = "1.5s"`: At this time.
+    /// `at = "1.5s"`: At this time since the start of the run.
     At(Span),
-    /// `after = 1234`: As soon as the run has this number of events. The page writes your clicks this way, so that a
-    /// replay repeats them exactly.
+    /// `after = 1234`: As soon as the run has had this number of events. The web app records your clicks this way, so
+    /// that a replay repeats them exactly.
     After(u64),
-    /// `then = "50ms"`: This long after the previous step in the file, or after the start of the run.
+    /// `then = "50ms"`: This long after the previous step in the file. In the first step, it counts from the start of
+    /// the run.
     Then(Span),
-    /// `once = "commit of S1 >= 3"`: As soon as this fact is true, but not before the previous step in the file.
+    /// `once = "commit of S1 >= 3"`: As soon as this condition is true, but not before the previous step in the file.
     Once(Fact),
 }
 

@@ -23,9 +23,9 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Version {
-    /// The nodes, such as `["S1", "S2"]`.
+    /// The nodes that get this version, such as `["S1", "S2"]`.
     pub nodes: Vec<Name>,
-    /// The first boot that has this version. Default: `1`.
+    /// The first boot with this version. 2 is the boot after the first restart. Default: `1`.
     #[serde(default = "first_boot")]
     pub boot: u32,
     /// Their settings, such as `set.heartbeat = "40ms"`.

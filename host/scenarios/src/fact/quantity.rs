@@ -18,43 +18,45 @@ pub enum Quantity {
     Elections,
     /// A quantity of a node.
     Node(OfNode, NodeId),
-    /// `entry 3 of S1`: The term of this entry in its log; 0 if it has none, or got it only in a leader's snapshot.
+    /// `entry 3 of S1`: The term of entry 3 in the node's log. It is 0 if the node lacks the entry, or got it only in a
+    /// leader's snapshot.
     Entry(u64, NodeId),
     /// `answer to C1`: The answer to the client's last request, written like `answer` of the step `request`.
     Answer(ClientId),
     /// `time without a leader`: The total time without a leader since the first election.
     Leaderless,
-    /// `lines printed by S1`: The number of lines that this program has printed.
+    /// `lines printed by S1`: The number of lines that the server has printed.
     Lines(Endpoint),
 }
 
 /// A quantity of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OfNode {
-    /// `term of S1`: Its term.
+    /// `term of S1`: The node's current term.
     Term,
     /// `role of S1`: One of `leader`, `follower`, `candidate`, `pre-candidate`, `learner`, `down`, `paused` and
     /// `unknown`.
     Role,
-    /// `leader of S1`: The leader that it follows, or `nobody`.
+    /// `leader of S1`: The leader that the node follows, or `nobody`.
     Leader,
-    /// `log of S1`: The index of its last entry.
+    /// `log of S1`: The index of the last entry in the node's log.
     Log,
-    /// `commit of S1`: Its commit index.
+    /// `commit of S1`: The node's commit index.
     Commit,
-    /// `applied of S1`: The last index that it has applied.
+    /// `applied of S1`: The last index that the node has applied.
     Applied,
-    /// `votes refused to S1`: How often another node denied it a vote or pre-vote.
+    /// `votes refused to S1`: How often other nodes have denied this node a vote or a pre-vote.
     VotesRefused,
-    /// `appends refused by S1`: How often it rejected entries or a heartbeat.
+    /// `appends refused by S1`: How often the node has rejected entries or a heartbeat.
     AppendsRefused,
-    /// `requests refused by S1`: How often it rejected a client's request.
+    /// `requests refused by S1`: How often the node has rejected a client's request.
     RequestsRefused,
-    /// `entries dropped by S1`: How many entries its `Truncate` notes deleted from the end of its log.
+    /// `entries dropped by S1`: How many entries the node has deleted from the end of its log, by its notes `Truncate`.
     Dropped,
-    /// `snapshots installed by S1`: How often it installed a leader's snapshot.
+    /// `snapshots installed by S1`: How often the node has installed a leader's snapshot.
     Installed,
-    /// `membership of S1`: Its place in the last committed configuration: `voter`, `learner`, `none` or `unknown`.
+    /// `membership of S1`: The node's place in the last committed configuration: `voter`, `learner`, `none` or
+    /// `unknown`.
     Membership,
 }
 

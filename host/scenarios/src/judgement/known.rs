@@ -19,12 +19,12 @@ use std::fmt;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Known {
-    /// The violated property.
+    /// The name of the violated property.
     pub property: String,
-    /// A part of the message. Without one, each violation of the property is known.
+    /// A part of the failure's message. Without it, every violation of the property is accepted.
     #[serde(default)]
     pub cause: String,
-    /// Why you accept it. Reports print this.
+    /// Why you accept the failure. Reports print this text.
     pub reason: String,
 }
 

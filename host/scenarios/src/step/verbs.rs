@@ -150,142 +150,156 @@ struct Verb(&'static str, &'static [&'static str], &'static [&'static str], fn(&
 
 /// Every verb, with its row in the guide. Share links store a verb by its index, so new rows go to the end.
 const VERBS: &[Verb] = &[
-    // The node crashes. With `effect`, it does so in the middle of its work, after its next `"sync"`, `"write"`,
-    // `"truncate"`, `"alarm"`, `"send"`, `"send to S3"`, `"reply"` or `"reply to C1"`. `effect = 2` is its third
-    // action.
+    // The node loses power. With `effect`, it crashes in the middle of its work, right after its next action of that
+    // kind: `"sync"`, `"write"`, `"truncate"`, `"alarm"` (it sets its timer), `"send"`, `"send to S3"`, `"reply"` or
+    // `"reply to C1"`. A number counts its actions from 0, so `effect = 2` is the third.
     Verb("crash", &["node"], &["effect"], |keys| Ok(Act::Crash(keys.node(), keys.effect))),
-    // The node restarts. Of its unsynced writes, `"none"`, `"all"` or only the `"last"` survive; `"torn"` keeps a part
-    // of the last.
+    // The node starts again. `survive` says which of its unsynced writes are on its disk: `"none"`, `"all"`, or only
+    // the `"last"`. `"torn"` keeps all of them, but only a part of the last.
     Verb("restart", &["node"], &["survive"], |keys| Ok(Act::Restart(keys.node(), keys.survive))),
-    // The node stops running, and loses nothing.
+    // The node stops running until `resume`, and loses nothing.
     Verb("pause", &["node"], &[], |keys| Ok(Act::Pause(keys.node()))),
-    // The node runs again.
+    // The paused node runs again.
     Verb("resume", &["node"], &[], |keys| Ok(Act::Resume(keys.node()))),
-    // Messages in this direction are lost.
+    // All messages from the list `from` to the list `to` are lost, until `heal`.
     Verb("cut", &["from", "to"], &[], |keys| keys.links().map(|(from, to)| Act::Cut(from, to))),
-    // These links work again, or all links.
+    // The links from `from` to `to` work again. Without these keys, all links do.
     Verb("heal", &[], &["from", "to"], |keys| keys.links().map(|(from, to)| Act::Heal(from, to))),
-    // The links between the groups are cut. Other nodes and clients keep their links.
+    // The links between the groups are cut. Nodes and clients that are in no group keep their links.
     Verb("partition", &["groups"], &[], |keys| Ok(Act::Partition(keys.groups.clone().unwrap_or_default()))),
     // The node is cut off from the other nodes. `with = 2` keeps the next two nodes on its side, such as S2 and S3 for
     // S1.
     Verb("isolate", &["node"], &["with"], |keys| Ok(Act::Isolate(keys.node(), keys.with.unwrap_or(0)))),
-    // The node's clock jumps, and then drifts by these parts per million.
+    // The node's clock jumps by the time `jump`, and then runs faster by `drift` parts per million. Both can be
+    // negative.
     Verb("clock", &["node"], &["jump", "drift"], |keys| {
         Ok(Act::Clock(keys.node(), keys.jump.unwrap_or_default(), keys.drift.unwrap_or(0)))
     }),
-    // The node's clock jumps ahead, so that its timer runs out.
+    // The node's clock jumps ahead, so that its timer runs out. Only guests have this step.
     Verb("timeout", &["node"], &[], |keys| Ok(Act::Timeout(keys.node()))),
-    // One message waits, or all messages on these links.
+    // The `message` waits instead of arriving. With `from` and `to`, all messages on those links wait.
     Verb("hold", &[], &["message", "from", "to"], |keys| keys.messages().map(Act::Hold)),
-    // The waiting messages on these links, or on all links, arrive in order.
+    // The waiting messages arrive in order. With `from` and `to`, only the messages on those links do.
     Verb("release", &[], &["from", "to"], |keys| keys.links().map(|(from, to)| Act::Release(from, to))),
     // The message arrives now.
     Verb("deliver", &["message"], &[], |keys| keys.message().map(Act::Deliver)),
     // The message is lost.
     Verb("drop", &["message"], &[], |keys| keys.message().map(Act::Drop)),
-    // One message is delayed `by` a time or `until` one. On links, all messages are delayed `by` a time, until
-    // `release`.
+    // The `message` is delayed `by` a time, or `until` a time. With `from` and `to`, all messages on those links are
+    // delayed `by` a time, until the step `release`.
     Verb("delay", &[], &["message", "from", "to", "by", "until"], Table::delay),
-    // A second copy of the message arrives, now or later.
+    // A second copy of the message arrives now. `by` or `until` delays the copy.
     Verb("duplicate", &["message"], &["by", "until"], Table::duplicate),
-    // One byte of the message changes. Messages of clients have no checksum, so that can violate `linearizability`.
+    // The byte at `offset` of the message changes, by an exclusive or with `xor`. Messages of clients have no checksum,
+    // so a change of one can violate `linearizability`.
     Verb("alter", &["message", "offset", "xor"], &[], Table::alter),
-    // The node's disk answers no sync until `complete`. With `sync`, it stalls from that sync on. With `what`, a server
-    // waits instead before `"applying"` entries, or before `"saving"` a snapshot.
+    // The disk of `node` completes no sync until the step `complete`. With `sync` instead of `node`, the disk stalls
+    // from that sync on. A server can also take `what`. Then its disk works, but the server waits before `"applying"`
+    // entries, or before `"saving"` a snapshot.
     Verb("stall", &[], &["sync", "node", "what"], |keys| keys.stall(Act::Stall, Lever::Stall)),
-    // The disk answers its syncs again, or the work `what` goes on.
+    // A `stall` ends. The disk completes its syncs, or the server goes on with the work `what`.
     Verb("complete", &[], &["sync", "node", "what"], |keys| keys.stall(Act::Complete, Lever::Resume)),
-    // This sync fails, or the next sync of the node.
+    // The next sync of `node` fails. With `sync` instead of `node`, that sync fails.
     Verb("fail", &[], &["sync", "node"], |keys| keys.syncs().map(Act::Fail)),
-    // The client sends a request after its previous one. Without `node`, it chooses a node. The built-in client of
-    // servers sends it at once, by default to the leader.
+    // The client sends the request `ask` for `key` to `node`. A client of guests first finishes its previous request,
+    // and chooses a node if the step names none. The built-in client of servers sends the request at once, by default
+    // to the leader.
     Verb(
         "request",
         &["client", "ask", "key"],
         &["value", "expect", "amount", "mode", "node", "answer"],
         Table::request,
     ),
-    // Like `timeout`, and no other node starts an election meanwhile.
+    // The node starts an election as with `timeout`, and no other node starts one meanwhile. Only guests have this
+    // step.
     Verb("elect", &["node"], &[], |keys| Ok(Act::Elect(keys.node()))),
-    // The nodes ask for votes at the same time, and none of them wins.
+    // The nodes ask for votes at the same time, and none of them wins. Only guests have this step.
     Verb("split-vote", &["nodes"], &[], |keys| Ok(Act::SplitVote(keys.nodes.clone().unwrap_or_default()))),
-    // A client, by default C1, asks the leader to hand over to the node. For servers, a lever does that.
+    // The leader is asked to transfer its leadership to `node`. A guest gets the request from `client`, by default C1.
+    // A server needs a lever in its Raft library.
     Verb("transfer", &["node"], &["client", "answer"], Table::transfer),
-    // A client, or the operator of programs, asks for these voters and learners, and for the removal of those that are
-    // `gone`.
+    // The nodes in `voters` become voters, those in `learners` become learners, and those in `gone` are removed. A
+    // guest gets the request from a client. Servers need an `[operator]`, and take neither `node` nor `answer`.
     Verb("members", &[], &["voters", "learners", "gone", "client", "node", "answer"], Table::members),
-    // A client asks the node to take a snapshot. For servers, a lever does that, and trims the log too.
+    // The node is asked to take a snapshot. A guest gets the request from a client. A server needs a lever in its Raft
+    // library, and trims its log too.
     Verb("compact", &["node"], &["client", "answer"], Table::compact),
-    // A saved byte changes. With only `node`, raftbox picks a byte whose damage the node can detect. If `disk.rot`
-    // names files, it picks a byte in those instead.
+    // One durable byte on the node's disk changes. `file`, `offset` and `xor` choose the byte and its bits. Without
+    // them, raftbox picks a byte whose damage the node can detect, or a byte in the files of `disk.rot`.
     Verb("rot", &["node"], &["file", "offset", "xor"], |keys| Ok(keys.disk(Damage::Rot(keys.rotten_byte()?)))),
     // The disk of a node that is down is erased.
     Verb("wipe", &["node"], &[], |keys| Ok(keys.disk(Damage::Wipe))),
     // Two nodes that are down exchange their disks.
     Verb("swap", &["node", "other"], &[], |keys| Ok(keys.disk(Damage::Swap(keys.other.unwrap_or(Target::Leader))))),
-    // The disk confirms syncs, but saves nothing.
+    // The node's disk confirms syncs but saves nothing, until `honest`.
     Verb("lie", &["node"], &[], |keys| Ok(keys.disk(Damage::Lie(true)))),
-    // The disk saves data again.
+    // The node's disk saves data again, after `lie`.
     Verb("honest", &["node"], &[], |keys| Ok(keys.disk(Damage::Lie(false)))),
-    // The disk is full.
+    // The node's disk is full, until `free`.
     Verb("fill", &["node"], &[], |keys| Ok(keys.disk(Damage::Fill(true)))),
-    // The disk has room again.
+    // The node's disk has room again.
     Verb("free", &["node"], &[], |keys| Ok(keys.disk(Damage::Fill(false)))),
-    // The next write fails.
+    // The node's next write fails.
     Verb("fail-write", &["node"], &[], |keys| Ok(keys.disk(Damage::FailWrite))),
-    // The next write goes to another place in its file, and the disk reports success.
+    // The node's next write goes to another place in its file, and the disk reports success.
     Verb("misdirect", &["node"], &[], |keys| Ok(keys.disk(Damage::Misdirect))),
-    // The fact must be true now.
+    // The condition `that` must be true now.
     Verb("expect", &["that"], &[], |keys| Ok(Act::Expect(keys.that.clone().ok_or("a fact is expected")?))),
-    // raftbox copies the disk, without its unsynced writes.
+    // raftbox keeps a copy of the node's disk for `restore`, without its unsynced writes.
     Verb("backup", &["node"], &[], |keys| Ok(keys.disk(Damage::Backup))),
-    // A node that is down gets the last backup of its disk, or of the `other` one.
+    // A node that is down gets the last `backup` of its disk. With `other`, it gets the backup of that node instead.
     Verb("restore", &["node"], &["other"], |keys| Ok(keys.disk(Damage::Restore(keys.other)))),
-    // Each sync takes this much longer. `"0s"` ends that.
+    // Each sync of the node takes longer by the time `by`. `by = "0s"` ends that.
     Verb("slow-disk", &["node", "by"], &[], |keys| Ok(keys.disk(Damage::Slow(keys.by.unwrap_or_default())))),
-    // For programs: The program gets SIGTERM. Its machine stays on.
+    // For programs: The server gets SIGTERM. Its machine stays on.
     Verb("terminate", &["node"], &[], |keys| Ok(Act::Terminate(keys.node()))),
-    // For programs: The program gets SIGKILL. Its machine stays on.
+    // For programs: The server gets SIGKILL. Its machine stays on, so its unsynced writes are not lost.
     Verb("kill", &["node"], &[], |keys| Ok(Act::Kill(keys.node()))),
-    // For large steps: The node times out until it leads. Its `rounds` count from the election on.
+    // For large steps: The node times out again and again, until it is the leader. `rounds` counts only the rounds
+    // after its election.
     Verb("lead", &["node"], &["among", "rounds", "rest"], Table::large),
     // For large steps: The messages that are under way arrive. With `node`, that node times out first, for example for
     // a heartbeat.
     Verb("talk", &[], &["node", "among", "rounds", "rest"], Table::large),
-    // For large steps: The node gets a `"write"`, unless `what` is `"read"`, `"lease-read"`, `"snapshot"`, `"members"`,
-    // `"transfer"` to the `other` node, or `"retry"`: the last write without an answer.
+    // For large steps: The node gets a request from a client, by default a `"write"`. `what` can also be `"read"`,
+    // `"lease-read"` or `"snapshot"`. `"members"` takes `voters`, `learners` and `gone`. `"transfer"` takes the
+    // successor in `other`. `"retry"` repeats the last write that got no answer.
     Verb("ask", &["node"], &["what", "other", "voters", "learners", "gone", "among", "rounds", "rest"], Table::large),
-    // For large steps: The node crashes and restarts. `keep = [1]` keeps its first unsynced write.
+    // For large steps: The node crashes and restarts. `survive` is the same as in `restart`. `keep` instead lists the
+    // unsynced writes that survive, so `keep = [1]` keeps only the first.
     Verb("reboot", &["node"], &["survive", "keep"], Table::large),
-    // For large steps: A removed node restarts with an empty disk, but only if its removal is committed and all other
-    // nodes have saved that entry. Earlier messages no longer reach it. With `how`, the operator replaces a program
-    // instead, and its machine is off for the time `by`.
+    // For large steps: A removed node restarts with an empty disk, and earlier messages no longer reach it. This
+    // happens only if its removal is committed, and all other nodes have saved that entry. `how` and `by` are only for
+    // servers: the operator replaces the server, whose machine is off for the time `by`.
     Verb("replace", &["node"], &["how", "by"], Table::replace),
-    // For large steps: The `nth` message on this link in an earlier `step` arrives now, whether it was lost or not.
+    // For large steps: A message of an earlier step arrives now, even if it was lost or has already arrived. It is the
+    // `nth` message from `from` to `to` in the step with the number `step`.
     Verb("redeliver", &["from", "to", "step"], &["nth", "among", "rounds", "rest"], Table::large),
-    // For large steps: Faults end, except `hold`, `delay`, `slow-disk` and the cuts of clients. The nodes run until
-    // they have committed a new write. With `among`, the others crash.
+    // For large steps: The faults end, and the nodes run until they have committed a new write. With `among`, all other
+    // nodes crash. `hold`, `delay`, `slow-disk` and cut links of clients stay in effect.
     Verb("calm", &[], &["among"], Table::large),
-    // For programs: The operator shuts the server down for good, and then removes it.
+    // For programs: The operator shuts the server down permanently, and then removes it from the cluster.
     Verb("retire", &["node"], &[], |keys| Ok(Act::Operate(Task::Retire(keys.node())))),
     // For programs: The operator restarts the server as its next version, after the time `by`.
     Verb("upgrade", &["node"], &["by"], |keys| {
         Ok(Act::Operate(Task::Upgrade(keys.node(), keys.by.unwrap_or_default())))
     }),
-    // For programs: The operator sends the request to the node, or to one server after the other until one accepts it.
+    // For programs: The operator sends `request` to `node`. Without `node`, it tries one server after the other, until
+    // one accepts the request.
     Verb("send", &["request"], &["node"], |keys| {
         Ok(Act::Operate(Task::Send(keys.request.clone().unwrap_or_default(), keys.node)))
     }),
-    // For programs: A lever lets the server take a snapshot. It keeps as much of its log as its own settings say.
+    // For programs: The server takes a snapshot. Unlike with `compact`, it keeps as much of its log as its own settings
+    // say. This needs a lever in its Raft library.
     Verb("snapshot", &["node"], &[], |keys| Ok(Act::Pull(keys.node(), Lever::Snapshot))),
-    // For programs: The move `what` begins when the earlier ones have ended. It chooses the follower `node`, and waits
-    // at most the time `by` for each state. `ask` adds a request to its reads. `also` names a second fault, with `jump`
-    // or `nth`.
+    // For programs: raftbox runs the move `what`, a built-in sequence of faults, as soon as earlier moves have ended.
+    // The move waits at most the time `by` for each state. `node` chooses its follower, and `ask` adds a request to its
+    // reads. `also` adds a second fault, with `jump` or `nth`.
     Verb("move", &["what", "by"], &["node", "ask", "also", "jump", "nth"], Table::move_act),
-    // For programs: The next read of a file fails with `EIO`, or the `nth` from now on. A restart does not cancel that.
+    // For programs: The server's next read of a file fails with `EIO`. With `nth = 3`, the third read from now on
+    // fails. A restart does not cancel the fault.
     Verb("fail-read", &["node"], &["nth"], |keys| keys.failing_call(FileCall::Read)),
-    // For programs: An `open` fails in the same way, with "too many open files".
+    // For programs: The server's next `open` fails with "too many open files". Otherwise this step is like `fail-read`.
     Verb("fail-open", &["node"], &["nth"], |keys| keys.failing_call(FileCall::Open)),
 ];
 
