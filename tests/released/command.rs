@@ -116,7 +116,8 @@ fn program(path: &str, code: u32) -> String {
 /// The scenarios in a guide.
 fn examples(guide: &str) -> Vec<Scenario> {
     let read = |example: &String| {
-        let is_whole = example.contains("nodes = 5") || example.contains("name = ");
+        let has_nodes = example.lines().any(|line| line.starts_with("nodes = ") && !line.contains('['));
+        let is_whole = has_nodes || example.contains("nodes = 5") || example.contains("name = ");
         let text = if is_whole { example.clone() } else { format!("nodes = 5\n{example}") };
         Scenario::read("guide", &text, None).unwrap_or_else(|mistake| panic!("{mistake}\n{example}"))
     };

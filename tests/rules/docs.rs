@@ -39,9 +39,11 @@ fn names(text: &str) -> impl Iterator<Item = String> {
     text.split('`').skip(1).step_by(2).map(str::to_owned)
 }
 
-/// The names in the first column of all tables of a text.
+/// The names in the first column of all tables of a text, and at the start of the entries of its generated lists.
 fn rows(text: &str) -> BTreeSet<String> {
-    text.lines().filter(|line| line.starts_with('|')).flat_map(|line| names(first_cell(line))).collect()
+    let cells = text.lines().filter(|line| line.starts_with('|')).map(first_cell);
+    let entries = text.lines().filter_map(|line| line.strip_prefix("- **")?.split("**").next());
+    cells.chain(entries).flat_map(names).collect()
 }
 
 #[test]

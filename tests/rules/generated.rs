@@ -96,4 +96,5 @@ fn only_the_text_between_the_markers_is_replaced() {
 fn the_command_prints_the_guide_without_its_markers() {
     let (guide, code) = raftbox_test_support::command::command(&["scenarios", "--guide"]);
     assert!(code == 0 && guide.contains("\n| `latency` |") && !guide.contains("<!--"), "{guide}");
+    assert!(!guide.contains("]("), "a terminal shows only the text of a link:\n{guide}");
 }

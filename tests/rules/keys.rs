@@ -243,11 +243,8 @@ pub(crate) fn scenario_tables() -> BTreeSet<Vec<String>> {
 
 #[test]
 fn every_key_of_a_scenario_or_a_cluster_has_one_row() {
-    assert_documented(
-        &scenario_tables(),
-        15,
-        &(read("docs/reference/scenario-file.md") + &read("docs/reference/cluster-file.md")),
-    );
+    let pages = ["scenario-file", "faults", "cluster-file"].map(|page| read(&format!("docs/reference/{page}.md")));
+    assert_documented(&scenario_tables(), 15, &pages.concat());
 }
 
 fn lesson_tables() -> BTreeSet<Vec<String>> {

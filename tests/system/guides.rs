@@ -248,6 +248,12 @@ fn page() {
 }
 
 #[test]
+fn steps_and_built_in_scenarios() {
+    Session::new().follow_page("reference/steps.md");
+    Session::new().follow_page("reference/built-in-scenarios.md");
+}
+
+#[test]
 fn many_machines() {
     Session::new().follow_page("ci/many-machines.md");
 }

@@ -99,8 +99,9 @@ mod tests {
 
     #[test]
     fn the_guide_has_each_move_with_its_sentence() {
+        let entries = crate::guide::entries(crate::GUIDE);
         for Move { name, sentence, .. } in MOVES {
-            assert!(crate::GUIDE.contains(&format!("| `{name}` | {sentence} |")), "{name}");
+            assert!(entries.iter().any(|(entry, text)| entry == name && text.contains(sentence)), "{name}");
         }
     }
 

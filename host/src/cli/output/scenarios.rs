@@ -27,12 +27,40 @@ pub(crate) fn print_list(environment: &Environment, out: &mut dyn Write) -> Resu
     Ok(())
 }
 
-/// Prints the guide to writing scenarios. The comments around its generated tables would only disturb in a terminal.
+/// Prints the guide to writing scenarios. The comments around its generated parts and the targets of its links would
+/// only disturb in a terminal.
 pub(crate) fn print_guide(out: &mut dyn Write) -> io::Result<()> {
     for paragraph in GUIDE.split_inclusive("\n\n") {
         if !paragraph.starts_with("<!--") {
-            out.write_all(paragraph.as_bytes())?;
+            out.write_all(without_link_targets(paragraph).as_bytes())?;
         }
     }
     Ok(())
+}
+
+/// Replaces each Markdown link with its text: `[moves](moves.md)` becomes `moves`.
+fn without_link_targets(markdown: &str) -> String {
+    let mut text = String::new();
+    let mut rest = markdown;
+    while let Some((up_to_label_end, from_target)) = rest.split_once("](")
+        && let Some((before, label)) = up_to_label_end.rsplit_once('[')
+        && let Some((_target, after)) = from_target.split_once(')')
+    {
+        text.push_str(before);
+        text.push_str(label);
+        rest = after;
+    }
+    text.push_str(rest);
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_link_becomes_its_text_and_other_brackets_stay() {
+        let markdown = "`[[step]]` has [moves](moves.md), and [`chaos`](faults.md#chaos) (see `[faults]`).";
+        assert_eq!(without_link_targets(markdown), "`[[step]]` has moves, and `chaos` (see `[faults]`).");
+    }
 }
