@@ -79,6 +79,8 @@ costly=(
   anchors:: steady::names_and_debug
   # gRPC in Go and in Rust. The tests of `adapters` have cheap cases of both languages.
   guides::adapters
+  # The debugger, `keep` and two more searches of the service that `guides::first_service` tests.
+  guides::from_failure_to_fix
   # Many cases of a feature of which .ci/run has at least one.
   go::clusters::go_programs_speak go::stores:: go::replicas::each_bug verdicts:: captions::each_caption
   go::course::each_ go::course::a_standstill go::course::a_lab_without go::moves::each_move go::edits::each_edit
@@ -184,6 +186,7 @@ program_lints() {
   # This compiles five databases that no other part needs, so it does so without the optimiser and without C.
   CGO_ENABLED=0 GOGC=400 go vet -C tests/programs/engines -gcflags={github.com/,modernc.org/,go}'...=-N -l' ./...
   go vet -C host/servers/hashicorp-raft ./...
+  go vet -C host/servers/tutorial ./...
   go vet -C tests/released/0.1.2/programs ./...
 }
 

@@ -21,7 +21,7 @@ impl Draft {
         if packages.is_empty() {
             return Err(wrong(
                 "this folder has no program in Go or Rust; run `raftbox init` beside the go.mod or Cargo.toml of your \
-                 server\n  `raftbox new DIR --servers hashicorp-raft` creates an example",
+                 server\n  `raftbox new DIR --servers tutorial` creates an example",
             ));
         }
 

@@ -13,6 +13,10 @@ Examples:
 
   raftbox new my-script --script           create a whole Raft in JavaScript
 
+  raftbox new kv --servers tutorial        create the service of the tutorial
+  cd kv
+  raftbox init                             write its cluster file
+
   raftbox new my-etcd --servers etcd       create a cluster of etcd servers
   cd my-etcd
   raftbox test";
@@ -46,4 +50,6 @@ pub(crate) enum Servers {
     Openraft,
     /// A small store on raft-rs, in Rust
     RaftRs,
+    /// The service of the tutorial, on hashicorp/raft, with one bug and no cluster file
+    Tutorial,
 }

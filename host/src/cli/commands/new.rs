@@ -46,7 +46,10 @@ pub(crate) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
 
     if let Some(servers) = args.servers {
         create_cluster(folder, servers)?;
-        new::print_cluster(folder, out)?;
+        match servers {
+            Servers::Tutorial => new::print_tutorial(folder, out)?,
+            _ => new::print_cluster(folder, out)?,
+        }
     } else if args.script {
         create_script(folder)?;
         new::print_script(folder, out)?;
@@ -134,13 +137,17 @@ fn creation_error(folder: &Path, error: &io::Error) -> Error {
     wrong(format!("{}: cannot create this folder: {error}", folder.display()))
 }
 
-/// Returns the path and the text of each file in a folder of `host/servers`: three that all have, and the listed ones.
+/// Returns the path and the text of each listed file in a folder of `host/servers`.
+macro_rules! files {
+    ($folder:literal: $($file:literal)*) => {
+        &[$(($file, include_str!(concat!("../../../servers/", $folder, "/", $file)))),*]
+    };
+}
+
+/// Like `files!`, with the three files that each example with a cluster file has.
 macro_rules! cluster {
     ($folder:literal: $($file:literal)*) => {
-        &[("README.md", include_str!(concat!("../../../servers/", $folder, "/README.md"))),
-            ("cluster.toml", include_str!(concat!("../../../servers/", $folder, "/cluster.toml"))),
-            ("members.toml", include_str!(concat!("../../../servers/", $folder, "/members.toml"))),
-            $(($file, include_str!(concat!("../../../servers/", $folder, "/", $file)))),*]
+        files!($folder: "README.md" "cluster.toml" "members.toml" $($file)*)
     };
 }
 
@@ -161,6 +168,10 @@ fn server_files(servers: Servers) -> &'static [(&'static str, &'static str)] {
         }
         Servers::RaftRs => {
             cluster!("raft-rs": "manifest.toml" "manifest.lock" "src/main.rs" "src/members.rs" "src/network.rs" "src/records.rs" "src/store.rs")
+        }
+        // The reader of the tutorial writes the cluster file with `raftbox init`.
+        Servers::Tutorial => {
+            files!("tutorial": "README.md" "Dockerfile" "compose.yaml" "go.mod" "go.sum" "api.go" "cluster.go" "main.go" "store.go")
         }
     }
 }

@@ -20,6 +20,11 @@ pub(crate) fn print_cluster(folder: &Path, out: &mut dyn Write) -> io::Result<()
     print_commands(&commands, CLUSTER_COMMAND_WIDTH, out)
 }
 
+pub(crate) fn print_tutorial(folder: &Path, out: &mut dyn Write) -> io::Result<()> {
+    print_created(folder, "a key/value service on hashicorp/raft, with one bug", out)?;
+    print_commands(&[("raftbox init", "write its cluster file")], CLUSTER_COMMAND_WIDTH, out)
+}
+
 pub(crate) fn print_script(folder: &Path, out: &mut dyn Write) -> io::Result<()> {
     let commands =
         [("raftbox test", "run the script under many seeds"), ("raftbox run calm --guest raft.js", "watch one run")];
