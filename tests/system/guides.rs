@@ -190,9 +190,24 @@ fn workshop() {
 }
 
 #[test]
-fn your_project() {
+fn first_service() {
     needs_go();
-    Session::new().follow_page("service/your-project.md");
+    Session::new().follow_page("start/first-service.md");
+}
+
+#[test]
+fn from_failure_to_fix() {
+    needs_go();
+    let mut session = Session::new();
+    session.follow_page("start/first-service.md");
+    session.follow_page("failures/from-failure-to-fix.md");
+
+    let made = fs::read(session.folder.join("bug.svg")).unwrap();
+    let shown = in_checkout("web/pictures/first-failure.svg");
+    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
+        fs::write(&shown, &made).unwrap();
+    }
+    assert!(fs::read(shown).unwrap() == made, "the guide shows another picture; UPDATE_GOLDENFILES=1 replaces it");
 }
 
 #[test]
