@@ -1,20 +1,15 @@
-// Searches the manual. `web/build/src/manual/search.rs` writes the index, and defines its passages.
+// Loads the index of the manual, and shows the results of a search. `manual-ranking.js` finds and orders them.
 
 import { make } from "./elements.js";
+import { passagesOf, rank } from "./manual-ranking.js";
 
-/** @typedef {{ name: string, address: string, passages: [anchor: string, heading: string, term: string, text: string][] }} IndexedPage */
-/**
- * `title` is the first cell of a row, or else the heading. `words` is the whole passage, in its `plain` form.
- * @typedef {{ href: string, place: string, term: string, text: string, title: string, words: string, isHistory: boolean }} Passage
- */
+/** @typedef {import("./manual-ranking.js").Passage} Passage */
+/** @typedef {import("./manual-ranking.js").Match} Match */
 
 const MAX_RESULTS = 40;
 /** The characters of an excerpt before its first match, and in all. */
 const EXCERPT_LEAD = 60;
 const EXCERPT_LENGTH = 220;
-
-/** Drops the differences between spellings, so that "pre-vote" finds `pre_vote` and "PreVote". @param {string} text */
-const plain = (text) => text.toLowerCase().replace(/[-_]/g, "");
 
 /** @type {Promise<Passage[]> | undefined} */
 let loadedPassages;
@@ -22,51 +17,14 @@ let loadedPassages;
 async function loadPassages() {
   const response = await fetch(new URL("manual/search.json", import.meta.url));
   if (!response.ok) throw new Error(`the server answered with status ${response.status}`);
-
-  /** @type {IndexedPage[]} */
-  const pages = await response.json();
-  return pages.flatMap(({ name, address, passages }) => passages.map(([anchor, heading, term, text]) => ({
-    href: new URL(`${address}#${anchor}`, import.meta.url).href,
-    place: heading === name ? name : `${name} › ${heading}`,
-    term,
-    text,
-    title: term || heading,
-    // A row must match by itself. Otherwise a word of a heading would find each row below it.
-    words: plain(term ? `${term} ${text}` : `${name} ${heading} ${text}`),
-    isHistory: address.endsWith("/changelog.html"),
-  })));
+  return passagesOf(await response.json());
 }
 
-/**
- * Rates a passage that has all words. The definition of a flag or a key comes before the texts that mention it.
- * @param {Passage} passage
- * @param {string} query
- * @param {string[]} words the plain words of the query
- */
-function score(passage, query, words) {
-  if (passage.isHistory) return 0;
-
-  const phrase = words.join(" ");
-  const title = plain(passage.title);
-  const shareInTitle = words.filter((word) => title.includes(word)).length / words.length;
-  const mentions = passage.words.split(phrase).length - 1;
-  let points = 1 + 3 * Math.min(mentions, 5);
-
-  // A heading counts more than a first cell, which can be a whole sentence.
-  points += (passage.term ? 10 : 30) * shareInTitle;
-  if (title === phrase) points += 30;
-  if (title.split(/[\s,]+/).includes(phrase)) points += 25;
-
-  // The flag `--seeds` and the field `seeds` have the same plain form.
-  if (query.startsWith("-") && passage.title.includes(query)) points += 50;
-  return points;
-}
-
-/** Returns a pattern that matches each spelling of each plain word, in one group. @param {string[]} words */
-function patternOf(words) {
-  const escape = (/** @type {string} */ letter) => letter.replace(/[\\^$.*+?()[\]{}|]/, "\\$&");
-  const spellings = words.map((word) => [...word].map(escape).join("[-_]?"));
-  return new RegExp(`(${spellings.join("|")})`, "i");
+/** Returns a pattern for each spelling of a match's words, in one group. The words are stems of letters and digits. @param {Match} match */
+function patternOf({ words, isWhole }) {
+  const spellings = words.map((word) => [...word].join("[-_]?").replace(/y$/, "(?:y|ie)"));
+  const ending = isWhole ? "e?s?(?![\\p{L}\\p{N}])" : "";
+  return new RegExp(`(?<![\\p{L}\\p{N}])((?:${spellings.join("|")})${ending})`, "iu");
 }
 
 /**
@@ -90,10 +48,26 @@ function excerpt(text, pattern) {
   return `${start > 0 ? "… " : ""}${end < 0 ? text.slice(start) : `${text.slice(start, end)} …`}`;
 }
 
-/** @param {Passage} passage @param {RegExp} pattern */
-function resultItem({ href, place, term, text }, pattern) {
+/** @param {Passage} passage */
+const addressOf = ({ page, anchor, isTop }) => new URL(isTop ? page.address : `${page.address}#${anchor}`, import.meta.url).href;
+
+/** Returns the links to the other commands that have the same flag. @param {Passage[]} repeats */
+function otherCommands(repeats) {
+  const links = repeats.map((passage) => make("a", { href: addressOf(passage) }, passage.page.name.replace(/^raftbox /, "")));
+  return make("p", { className: "also" }, "Also in ", ...links.flatMap((link) => [", ", link]).slice(1));
+}
+
+/** @param {Match} match */
+function resultItem(match) {
+  const { page, heading, term, text, isTop } = match.passage;
+  const pattern = patternOf(match);
+  const place = isTop || heading === page.name ? `${page.section} › ${page.name}` : `${page.name} › ${heading}`;
   const definition = term ? [make("b", {}, ...marked(term, pattern)), " — "] : [];
-  return make("li", {}, make("a", { href }, ...marked(place, pattern)), make("p", {}, ...definition, ...marked(excerpt(text, pattern), pattern)));
+
+  const link = make("a", { href: addressOf(match.passage) }, ...marked(place, pattern));
+  const item = make("li", {}, link, make("p", {}, ...definition, ...marked(excerpt(text, pattern), pattern)));
+  if (match.repeats.length > 0) item.append(otherCommands(match.repeats));
+  return item;
 }
 
 /** @param {number} count @param {string} query */
@@ -115,13 +89,6 @@ export async function search(query) {
   });
   const passages = await loadedPassages;
 
-  const words = plain(query).split(/\s+/).filter((word) => word !== "");
-  const matches = passages.filter((passage) => words.length > 0 && words.every((word) => passage.words.includes(word)));
-  const ranked = matches.map((passage) => ({ passage, points: score(passage, query, words) })).sort((one, other) => other.points - one.points);
-
-  const pattern = patternOf(words);
-  return {
-    summary: summarize(matches.length, query),
-    items: ranked.slice(0, MAX_RESULTS).map(({ passage }) => resultItem(passage, pattern)),
-  };
+  const matches = rank(passages, query);
+  return { summary: summarize(matches.length, query), items: matches.slice(0, MAX_RESULTS).map(resultItem) };
 }

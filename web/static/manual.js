@@ -1,8 +1,10 @@
-// The search field of the manual. The search itself and its index load when the reader first uses the field.
+// The search field and the copy buttons of the manual. The search itself and its index load when the reader first uses the field.
 
-const field = /** @type {HTMLInputElement} */ (document.getElementById("query"));
-const statusLine = /** @type {HTMLElement} */ (document.getElementById("search-status"));
-const results = /** @type {HTMLElement} */ (document.getElementById("search-results"));
+import { byId, make } from "./elements.js";
+
+const field = /** @type {HTMLInputElement} */ (byId("query"));
+const statusLine = byId("search-status");
+const results = byId("search-results");
 
 /** Shows the results in the place of the page's text. An empty field brings the text back. */
 async function update() {
@@ -60,3 +62,44 @@ addEventListener("keydown", (event) => {
 
 // The reader can type before this script runs.
 if (field.value) update();
+
+/** The milliseconds for which a copy button shows its result. */
+const RESULT_TIME = 2000;
+
+/** Adds a button that copies a block of code. Of a session, it copies only the commands. @param {Element} block */
+function addCopyButton(block) {
+  const code = /** @type {HTMLElement} */ (block.querySelector("code"));
+  const commands = [...code.querySelectorAll("kbd")];
+  const what = commands.length > 0 ? "the commands" : "the code";
+  const idle = { textContent: "Copy", ariaLabel: `Copy ${what}` };
+  const button = make("button", { type: "button", className: "copy", ...idle });
+
+  button.addEventListener("click", async () => {
+    // Without its last line break, a pasted command does not run at once.
+    const text = (commands.length > 0 ? commands : [code]).map((part) => part.textContent).join("").trimEnd();
+
+    // A site without HTTPS has no clipboard, and a browser can refuse it.
+    const isCopied = await navigator.clipboard?.writeText(text).then(() => true, () => false);
+    if (!isCopied) getSelection()?.selectAllChildren(commands.length === 1 ? commands[0] : code);
+    button.textContent = isCopied ? "Copied" : "Copy the selection by hand";
+    button.ariaLabel = null;
+    byId("copy-status").textContent = isCopied ? `Copied ${what}.` : "The browser can’t copy here. The text is selected.";
+    setTimeout(() => {
+      Object.assign(button, idle);
+      byId("copy-status").textContent = "";
+    }, RESULT_TIME);
+  });
+  block.append(button);
+}
+
+document.querySelectorAll(".code").forEach(addCopyButton);
+
+/** Scrolls the list of pages to the current one, if that is out of sight. @param {Element | null} list */
+function revealCurrentPage(list) {
+  const bottom = list?.querySelector("[aria-current]")?.getBoundingClientRect().bottom ?? 0;
+  if (list && bottom > innerHeight) list.scrollTop += bottom - innerHeight / 2;
+}
+
+// The sidebar scrolls in a wide window, and the menu in a narrow one.
+revealCurrentPage(document.querySelector("aside"));
+byId("manual-pages").addEventListener("toggle", () => revealCurrentPage(byId("manual-pages")));

@@ -94,7 +94,7 @@ export class SettingsForm {
     });
     const open = button("open-scenario", "Open file", "quiet", () => picker.click());
     const save = button("save-scenario", "Save file", "quiet", () => download(this.#file, this.text));
-    const guide = make("a", { href: "guide.html", target: "_blank", className: "quiet" }, "How to write one");
+    const guide = make("a", { href: "manual/reference/steps.html", target: "_blank", className: "quiet" }, "How to write one");
     this.#details.append(this.#editor, make("p", { className: "files" }, open, save, guide, picker));
 
     this.#editor.addEventListener("input", () => {

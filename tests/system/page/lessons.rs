@@ -347,7 +347,8 @@ fn lessons_fit_a_small_screen_and_keep_nobody_out() {
         for (width, scheme) in [(1600, "light"), (1280, "light"), (360, "dark")] {
             resize(page, width);
             prefer(page, "prefers-color-scheme", scheme);
-            for address in ["index.html", "lessons.html", "guide.html", "install.html", "exercises.html"] {
+            let manual = ["manual/reference/steps.html", "manual/start/install.html"];
+            for address in ["index.html", "lessons.html", "exercises.html"].into_iter().chain(manual) {
                 page.browser.open(&format!("{}{address}", page.address)).unwrap();
                 look(page, address);
             }

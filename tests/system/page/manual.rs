@@ -1,11 +1,11 @@
-//! The site as a whole: its one header, the manual with its search, the links between all pages, and the page "Test
-//! your Raft".
+//! The site as a whole: its one header, the manual with its navigation, code and search, the links between all pages,
+//! and the page "Test your Raft".
 //!
 //! `at(page, address, selector, script)` opens a page, waits for an element, and returns the result of a script.
 //! `serious()` returns the accessibility problems that axe-core finds.
 
 use super::eyes::{axe, prefer, set_size, with_axe};
-use super::lessons::at;
+use super::lessons::{after_leaving, at};
 use super::stage::{Page, with_any_document, with_browser};
 use raftbox_test_support::in_checkout;
 use serde_json::{Value, json};
@@ -28,6 +28,9 @@ const PAGES: [(&str, &str, &str); 10] = [
     ("test-your-raft.html", "h1", "Test your Raft"),
     ("manual/project/findings.html", "h1", "Manual"),
 ];
+
+/// Each line has an old address of the manual, a tab, and the file that has its text today.
+const MOVED: &str = include_str!("../../../web/build/src/manual/moved.tsv");
 
 /// Follows all links from the pages in `args`. Returns the pages that it has read, and each link or picture that leads
 /// nowhere.
@@ -61,7 +64,9 @@ const CRAWL: &str = "
 /// Checks all links of a site, and returns the addresses of its files that they reach.
 pub(super) fn check_links(page: &Page<'_>) -> Value {
     at(page, "lessons.html", "#lessons li", "");
-    let crawled = page.js(CRAWL, &json!(["index.html", "exercises.html", "guide.html", "install.html"]));
+    let mut starts = vec!["index.html", "exercises.html", "guide.html", "install.html"];
+    starts.extend(MOVED.lines().map(|line| line.split_once('\t').unwrap().0).filter(|old| !old.contains('#')));
+    let crawled = page.js(CRAWL, &json!(starts));
     assert_eq!(crawled["dead"], json!([]), "{:#}", crawled["dead"]);
     crawled["pages"].clone()
 }
@@ -139,56 +144,293 @@ fn embedded_projected_and_saved_pages_have_no_links_to_the_site() {
     });
 }
 
+/// Returns the address of the page for each Markdown file below a folder of `docs`.
+fn pages_below(folder: &str) -> Vec<String> {
+    let mut addresses = Vec::new();
+    for entry in fs::read_dir(in_checkout(&format!("docs/{folder}"))).unwrap() {
+        let name = entry.unwrap().file_name().into_string().unwrap();
+        match name.strip_suffix(".md") {
+            Some("README") => addresses.push(format!("manual/{folder}index.html")),
+            Some(stem) => addresses.push(format!("manual/{folder}{stem}.html")),
+            None => addresses.extend(pages_below(&format!("{folder}{name}/"))),
+        }
+    }
+    addresses
+}
+
 #[test]
 fn the_site_has_each_document_and_no_dead_link() {
     with_browser(|page| {
         let reached = check_links(page);
-        let mut expected = vec!["manual/reference/steps.html".to_owned(), "pictures/failure.svg".to_owned()];
-        for folder in ["", "reports/"] {
-            for entry in fs::read_dir(in_checkout(&format!("docs/{folder}"))).unwrap() {
-                let name = entry.unwrap().file_name().into_string().unwrap();
-                expected.extend(name.strip_suffix(".md").map(|stem| format!("manual/{folder}{stem}.html")));
-            }
-        }
-        for address in expected {
+        for address in pages_below("").into_iter().chain(["pictures/failure.svg".to_owned()]) {
             assert!(reached.as_array().unwrap().contains(&json!(address)), "no link leads to {address}");
         }
+    });
+}
 
-        // Addresses and anchors of earlier releases.
-        let heading = "return $(':target').closest('h2, h3').textContent";
-        assert_eq!(at(page, "guide.html#network-link", "h1", heading), "[[network.link]]");
-        assert_eq!(at(page, "install.html#with-cargo", "h1", heading), "With cargo");
+/// Returns the address that `moved.tsv` gives for an old one.
+fn new_address(old_address: &str) -> String {
+    let target = MOVED.lines().find_map(|line| line.strip_prefix(old_address)?.strip_prefix('\t')).unwrap();
+    target.replacen("docs/", "manual/", 1).replacen(".md", ".html", 1)
+}
+
+#[test]
+fn an_old_address_leads_to_its_text() {
+    with_browser(|page| {
+        for (address, listed_as) in [
+            ("manual/taps.html", "manual/taps.html"),
+            ("manual/reports/findings.html#a-term-falls", "manual/reports/findings.html#a-term-falls"),
+            ("manual/commands.html#row-7", "manual/commands.html"),
+            ("guide.html#network-link", "manual/scenario-guide.html#networklink"),
+            ("install.html#with-cargo", "manual/install.html#with-cargo"),
+        ] {
+            let expected = format!("{}{}", page.address, new_address(listed_as));
+            assert_eq!(at(page, address, "article h1", "return location.href"), expected, "{address}");
+        }
+
+        // A reader without scripts finds a link at the old anchor.
+        at(page, "manual/index.html", "h1", "");
+        let script = "const html = await (await fetch('../guide.html')).text();
+            const item = new DOMParser().parseFromString(html, 'text/html').getElementById('network-link').parentElement;
+            return item.querySelector('a').getAttribute('href');";
+        assert_eq!(page.eval(script), new_address("manual/scenario-guide.html#networklink"));
+    });
+}
+
+/// Defines `shown(selector)`, which returns the texts of the visible elements that match.
+const SHOWN: &str = "const shown = (selector) =>
+    [...document.querySelectorAll(selector)].filter((one) => one.checkVisibility()).map((one) => one.textContent);";
+
+#[test]
+fn the_list_of_pages_follows_the_index_and_opens_the_current_section() {
+    let index = fs::read_to_string(in_checkout("docs/README.md")).unwrap();
+    let chapters = index.split("\n## ").skip(1);
+    let sections =
+        Vec::from_iter(chapters.filter(|text| text.contains("\n| [")).filter_map(|text| text.lines().next()));
+    with_browser(|page| {
+        let script =
+            format!("{SHOWN} return [shown('summary'), shown('[open] > summary'), shown('.pages [aria-current]')]");
+        assert_eq!(at(page, "manual/index.html", "h1", &script), json!([sections, [], ["All pages"]]));
+        assert_eq!(at(page, "manual/ci/github.html", "h1", &script), json!([sections, ["CI"], ["GitHub Actions"]]));
+
+        let unfold = format!("{SHOWN} $('summary').click(); return shown('.pages li a').slice(0, 2)");
+        assert_eq!(page.eval(&unfold), json!(["Overview", "Install"]));
     });
 }
 
 #[test]
-fn the_search_loads_when_it_is_used_and_leads_to_the_row_of_a_flag() {
+fn the_list_has_the_commands_only_on_their_pages() {
+    let commands = pages_below("reference/commands/");
     with_browser(|page| {
-        let has_loaded = "return performance.getEntriesByType('resource').some(({ name }) => name.includes('search'))";
-        let search = |query: &str| {
-            let script = "$('#query').value = args;
-                $('#query').dispatchEvent(new Event('input'));
-                await until('searched', () => $('#search-status').textContent.includes(args));
-                return [$('#search-status').textContent, $('#search-results a')?.href ?? '', $('article').checkVisibility()];";
-            page.js(script, &json!(query))
-        };
-        assert_eq!(at(page, "manual/reference/commands.html", "h1", has_loaded), false);
+        let count = "return document.querySelectorAll('.pages li li').length";
+        assert_eq!(at(page, "manual/reference/glossary.html", "h1", count), 0);
+        assert_eq!(at(page, "manual/reference/commands.html", "h1", count), commands.len());
+        assert_eq!(at(page, &commands[0], "h1", count), commands.len());
 
-        let found = search("Term FALLS");
-        assert!(found[1].as_str().unwrap().ends_with("/manual/project/findings.html#a-term-falls"), "{found}");
+        // The list is longer than the window, and scrolls to the last command.
+        let last = page.eval("return $('.pages li li:last-child a').href");
+        let in_sight = "await until('scrolled the list', () => $('.pages [aria-current]').getBoundingClientRect().bottom < innerHeight)";
+        at(page, last.as_str().unwrap().strip_prefix(&page.address).unwrap(), "h1", in_sight);
+    });
+}
+
+#[test]
+fn each_page_links_to_the_previous_and_the_next_one() {
+    with_browser(|page| {
+        let walk = "
+            const read = async (address) => new DOMParser().parseFromString(await (await fetch(address)).text(), 'text/html');
+            const addresses = [];
+            const wrong = [];
+            for (let address = location.href; address && !addresses.includes(address); ) {
+                const open = await read(address);
+                const [previous, next] = ['prev', 'next'].map((relation) => open.querySelector(`a[rel=${relation}]`))
+                    .map((link) => link ? new URL(link.getAttribute('href'), address).href : undefined);
+                if (previous !== addresses.at(-1)) wrong.push(previous);
+                addresses.push(address);
+                address = next;
+            }
+            return { addresses, wrong };";
+        let walked = at(page, "manual/index.html", "h1", walk);
+        for address in pages_below("") {
+            let url = json!(format!("{}{address}", page.address));
+            assert!(walked["addresses"].as_array().unwrap().contains(&url), "no page comes before {address}");
+        }
+
+        // The way back skips the single commands, as the list of pages does.
+        assert_eq!(walked["wrong"], json!([format!("{}manual/reference/commands.html", page.address)]));
+    });
+}
+
+#[test]
+fn on_a_phone_the_list_of_pages_is_a_menu() {
+    with_browser(|page| {
+        set_size(page, 390, 780);
+        let script = format!("{SHOWN} return [shown('.pages [aria-current]'), document.documentElement.scrollWidth]");
+        assert_eq!(at(page, "manual/ci/github.html", "h1", &script), json!([[], 390]));
+        page.click("Contents");
+        assert_eq!(page.eval(&script), json!([["GitHub Actions"], 390]));
+    });
+}
+
+#[test]
+fn code_has_colours_with_enough_contrast() {
+    // The script puts one block of each language of the manual into the open page.
+    let collect = "
+        const blocks = new Map();
+        for (const address of args) {
+            const other = new DOMParser().parseFromString(await (await fetch(`../${address}`)).text(), 'text/html');
+            for (const code of other.querySelectorAll('pre code')) {
+                const colours = (one) => new Set([...one.querySelectorAll('*')].map((token) => token.className || token.tagName)).size;
+                const best = blocks.get(code.className);
+                if (!best || colours(code) > colours(best)) blocks.set(code.className, code);
+            }
+        }
+        $('article').replaceChildren($('h1'), ...[...blocks.values()].map((code) => code.closest('.code')));
+        const colour = (element) => getComputedStyle(element).color;
+        const isColoured = (code) => [...code.querySelectorAll('*')].some((token) => colour(token) !== colour(code));
+        return [...blocks.values()].filter(isColoured).map((code) => code.className.replace(/^language-|,.*/g, ''));";
+    let axe = axe();
+    with_browser(|page| {
+        at(page, "manual/index.html", "h1", "");
+        let coloured = page.js(collect, &json!(pages_below("")));
+        for language in ["console", "diff", "go", "json", "rust", "sh", "toml", "yaml"] {
+            assert!(coloured.as_array().unwrap().contains(&json!(language)), "{language} is not in {coloured}");
+        }
+        for scheme in ["light", "dark"] {
+            prefer(page, "prefers-color-scheme", scheme);
+            assert_eq!(with_axe(page, &axe, "return await serious()", &Value::Null), json!([]), "{scheme}");
+        }
+    });
+}
+
+#[test]
+fn a_button_copies_code_and_of_a_session_only_the_commands() {
+    let copy = "
+        let copied;
+        navigator.clipboard.writeText = async (text) => { copied = text; };
+        const block = $(args).closest('.code');
+        const button = block.querySelector('button');
+        const label = button.ariaLabel;
+        button.click();
+        await until('copied', () => button.textContent === 'Copied');
+        return { copied, label, shown: $(args).textContent, status: $('#copy-status').textContent };";
+    let refuse = "
+        navigator.clipboard.writeText = () => Promise.reject(new Error('denied'));
+        $('.language-toml').closest('.code').querySelector('button').click();
+        await until('gave up', () => $('#copy-status').textContent.includes('selected'));
+        return getSelection().toString().trim() === $('.language-toml').textContent.trim();";
+    with_browser(|page| {
+        at(page, "manual/service/own-raft.html", ".copy", "");
+        let file = page.js(copy, &json!(".language-toml"));
+        assert_eq!(file["copied"], file["shown"].as_str().unwrap().trim_end());
+        assert_eq!([&file["label"], &file["status"]], ["Copy the code", "Copied the code."]);
+
+        let session = page.js(copy, &json!(".language-console:has(.passed, .failed)"));
+        let commands = session["shown"].as_str().unwrap().lines().filter_map(|line| line.strip_prefix("$ "));
+        assert_eq!(session["copied"], Vec::from_iter(commands).join("\n"));
+        assert_eq!(session["label"], "Copy the commands");
+
+        assert_eq!(page.eval(refuse), true);
+    });
+}
+
+/// Searches the manual. Returns the address of each result below `manual/`, and the term that it defines.
+fn search(page: &Page<'_>, query: &str) -> Vec<(String, String)> {
+    let script = "$('#query').value = args;
+        $('#query').dispatchEvent(new Event('input'));
+        await until('searched', () => $('#search-status').textContent.includes(args));
+        return [...$('#search-results').children]
+            .map((item) => [item.querySelector('a').href.split('/manual/').at(-1), item.querySelector('b')?.textContent ?? '']);";
+    serde_json::from_value(page.js(script, &json!(query))).unwrap()
+}
+
+#[test]
+fn the_search_loads_when_it_is_used_and_leads_to_the_entry_of_a_flag() {
+    with_browser(|page| {
+        let has_loaded =
+            "return performance.getEntriesByType('resource').some(({ name }) => /search|ranking/.test(name))";
+        assert_eq!(at(page, "manual/reference/commands/serve.html", "h1", has_loaded), false);
+
+        assert_eq!(search(page, "<b>(zzz"), []);
+        let state = "return [$('#search-status').textContent, $('article').checkVisibility()]";
+        assert_eq!(page.eval(state), json!(["No passage has all words of “<b>(zzz”.", false]));
         assert_eq!(page.eval(has_loaded), true);
-        assert_eq!(search("<b>(zzz"), json!(["No passage has all words of “<b>(zzz”.", "", false]));
-
-        search("PreVote");
-        assert_eq!(page.eval("return $('#search-results b').textContent"), "pre_vote");
 
         // The best result is on the open page.
-        search("--no-open");
+        search(page, "serve --no-open");
         let open_best = "$('form').requestSubmit();
-            await until('opened the row', () => $('tr:target')?.checkVisibility());
-            const { top } = $('tr:target').getBoundingClientRect();
-            return [$('tr:target td').textContent, top >= 0 && top < innerHeight];";
+            await until('opened the entry', () => $(':target')?.checkVisibility());
+            const { top } = $(':target').getBoundingClientRect();
+            return [$(':target code').textContent, top >= 0 && top < innerHeight];";
         assert_eq!(page.eval(open_best), json!(["--no-open", true]));
+
+        search(page, "Term FALLS");
+        page.eval("setTimeout(() => $('form').requestSubmit())");
+        assert_eq!(after_leaving(page, "#a-term-falls", "return location.hash"), "#a-term-falls");
+    });
+}
+
+#[test]
+fn the_search_finds_the_right_page_first() {
+    with_browser(|page| {
+        at(page, "manual/index.html", "h1", "");
+        for (query, expected) in [
+            ("CI", "ci/github.html"),
+            ("docker", "service/your-project.html"),
+            ("clock skew", "service/faults.html"),
+            ("packet loss", "service/faults.html"),
+            ("getting started", "start/first-service.html"),
+            ("--seeds", "reference/commands"),
+            // The singular of a title, a synonym, half a word, and a question.
+            ("known failure", "ci/known-failures.html"),
+            ("minimize", "failures/shrink.html"),
+            ("debugg", "failures/debugger.html"),
+            ("how do I keep a failure", "failures/keep.html"),
+        ] {
+            let results = search(page, query);
+            assert!(results.first().is_some_and(|(address, _)| address.starts_with(expected)), "{query}: {results:?}");
+        }
+        assert!(search(page, "PreVote").iter().take(5).any(|(_, term)| term == "pre_vote"));
+    });
+}
+
+#[test]
+fn the_search_has_a_flag_once_and_leaves_out_the_changelog() {
+    with_browser(|page| {
+        at(page, "manual/index.html", "h1", "");
+        let results = search(page, "--seeds");
+        let is_definition = |(address, term): &&(String, String)| {
+            address.starts_with("reference/commands/") && term.split(' ').any(|word| word == "--seeds")
+        };
+        assert_eq!(results.iter().filter(is_definition).count(), 1, "{results:?}");
+        assert_eq!(page.eval("return $('#search-results .also a') !== null"), true);
+
+        let script = "const text = await (await fetch('search.json')).text();
+            return [text.includes('manual/changelog.html'), text.length];";
+        let index = page.eval(script);
+        assert_eq!(index[0], false);
+        assert!(index[1].as_u64().unwrap() < 1_000_000, "search.json has {} characters", index[1]);
+    });
+}
+
+#[test]
+fn the_search_ranks_whole_words_then_headings_then_guides() {
+    let script = "
+        const { passagesOf, rank } = await import(new URL('../manual-ranking.js', location).href);
+        const texts = ['', 'The caches and the cache.'];
+        const pageWith = (address, kind, heading, text) =>
+            ({ name: 'Page', address, section: 'Section', summary: '', kind, passages: [['', 'Page', '', 0], ['a', heading, '', text]] });
+        const pages = [
+            pageWith('start of a word', 'guide', 'Cached', 0),
+            pageWith('text', 'guide', 'Other', 1),
+            pageWith('heading of the reference', 'reference', 'Caches', 0),
+            pageWith('heading of a guide', 'guide', 'Caches', 0),
+            pageWith('middle of a word', 'guide', 'Memcache', 0),
+        ];
+        return rank(passagesOf({ pages, texts }), 'cache').map(({ passage }) => passage.page.address);";
+    with_browser(|page| {
+        let expected = json!(["heading of a guide", "heading of the reference", "text", "start of a word"]);
+        assert_eq!(at(page, "manual/index.html", "h1", script), expected);
     });
 }
 
@@ -205,7 +447,8 @@ fn test_your_raft_shows_three_bugs_and_the_new_pages_fit_each_screen() {
             set_size(page, width, 800);
             prefer(page, "prefers-color-scheme", scheme);
             assert_eq!(at(page, "test-your-raft.html", "h1", picture_widths), json!(vec![picture_width; 3]));
-            for address in ["test-your-raft.html", "manual/index.html", "manual/overview.html"] {
+            let manual = ["manual/index.html", "manual/overview.html", "manual/reference/commands/test.html"];
+            for address in ["test-your-raft.html"].into_iter().chain(manual) {
                 at(page, address, "h1", "");
                 assert_eq!(with_axe(page, &axe, flaws, &Value::Null), json!([]), "{address} at {width} px");
             }

@@ -145,11 +145,9 @@ fn only_a_site_with_a_repository_links_to_the_source() {
             at(page, "manual/project/findings.html", "h1", links),
             json!([REPOSITORY, file("tests/findings"), file("docs/project/findings.md")])
         );
-        for address in ["manual/start/install.html", "install.html"] {
-            let text = at(page, address, "h1", "return $('article').textContent");
-            let text = text.as_str().unwrap();
-            assert!(text.contains(&format!("--git {REPOSITORY} raftbox")) && !text.contains("URL"), "{text}");
-        }
+        let text = at(page, "manual/start/install.html", "h1", "return $('article').textContent");
+        let text = text.as_str().unwrap();
+        assert!(text.contains(&format!("--git {REPOSITORY} raftbox")) && !text.contains("URL"), "{text}");
 
         // The same pages without the flag.
         let script = "return [$('.site').textContent.includes('Source'), $('.source'), $('[data-source][href]')]";

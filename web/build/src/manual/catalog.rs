@@ -1,28 +1,24 @@
-//! The documents of the manual: all Markdown files in `docs`, and the few others that they link to.
+//! The documents of the manual: all Markdown files in `docs`, and the few others that its index lists.
 //!
-//! The README has tables with a name and a summary for each file in `docs`. The site uses those, and their order.
+//! The index is `docs/README.md`. Its `##` headings are the sections of the manual, and the rows of its tables are the
+//! pages, in their order.
 
+use super::links::path_in_repository;
 use anyhow::{Context as _, Result};
 use std::fs;
 use std::path::Path;
 
-const START: &str = "Start";
-const GUIDES: &str = "Guides";
-const REFERENCE: &str = "Reference";
-const PROJECT: &str = "The project";
+pub(super) const INDEX: &str = "docs/README.md";
 
-/// The headings in the list of pages, in their order.
-pub(super) const GROUPS: [&str; 4] = [START, GUIDES, REFERENCE, PROJECT];
+/// The page that lists the commands.
+pub(super) const COMMANDS: &str = "docs/reference/commands.md";
 
-/// The documents outside `docs`: each one's path, the stem of its address, its group, its name and its summary.
-const OTHER_DOCUMENTS: [[&str; 5]; 6] = [
-    ["README.md", "overview", START, "Overview", "the purpose of raftbox, with two planted bugs, and its limits"],
-    ["docs/reference/steps.md", "scenario-guide", REFERENCE, "Scenario guide", "each step and key of a scenario"],
-    ["node-guest/mutants/README.md", "broken-nodes", REFERENCE, "Broken nodes", "Raft nodes with one deliberate bug"],
-    ["ARCHITECTURE.md", "architecture", PROJECT, "Architecture", "the design, and a map of the code"],
-    ["CONTRIBUTING.md", "contributing", PROJECT, "Contributing", "the tests, and the common changes"],
-    ["CHANGELOG.md", "changelog", PROJECT, "Changelog", "the releases"],
-];
+/// The folder with a page for each command. The index does not list these.
+const COMMAND_FOLDER: &str = "docs/reference/commands/";
+
+/// The documents whose address does not follow from their path: each one's path, and the stem of its address.
+const SPECIAL_ADDRESSES: [(&str, &str); 3] =
+    [(INDEX, "index"), ("README.md", "overview"), ("node-guest/mutants/README.md", "broken-nodes")];
 
 /// A Markdown file that becomes a page.
 pub(super) struct Document {
@@ -30,62 +26,103 @@ pub(super) struct Document {
     pub(super) source: String,
     /// The path of its page in the site.
     pub(super) address: String,
-    pub(super) group: &'static str,
+    /// The heading above it in the list of pages. The index itself has none.
+    pub(super) section: Option<String>,
     /// Its short name in lists.
     pub(super) name: String,
-    /// A few words of Markdown, whose links start at the top of the repository.
+    /// Its description in the index.
     pub(super) summary: String,
     pub(super) text: String,
 }
 
-/// A row of the README's tables, such as `| [Taps](docs/reference/taps.md) | the rules of Raft inside your servers |`.
+/// A row of the index, such as `| [Taps](reference/taps.md) | How raftbox sees the steps of a Raft library. |`.
+#[derive(Debug, PartialEq, Eq)]
 struct Row<'a> {
-    group: &'static str,
+    section: Option<&'a str>,
     name: &'a str,
-    source: &'a str,
+    source: String,
     summary: &'a str,
 }
 
-/// Reads all documents, in the order of the list of pages.
-pub(super) fn read(workspace: &Path) -> Result<Vec<Document>> {
-    let read_text =
-        |path: &str| fs::read_to_string(workspace.join(path)).with_context(|| format!("{path} cannot be read"));
-    let readme = read_text("README.md")?;
-    let rows = rows_of(&readme);
-
-    let mut sources = Vec::new();
-    find_markdown(workspace, "docs", &mut sources)?;
-    let row_number = |source: &str| rows.iter().position(|row| row.source == source);
-    sources.sort_by_key(|source| (row_number(source).unwrap_or(rows.len()), source.clone()));
-
-    let mut documents = Vec::new();
-    for source in sources {
-        let stem = source.trim_start_matches("docs/").trim_end_matches(".md");
-
-        // A new file gets its page at once. `tests/rules/docs.rs` demands its row in the README.
-        let unlisted = Row { group: REFERENCE, name: stem, source: &source, summary: "" };
-        let row = row_number(&source).map_or(&unlisted, |number| &rows[number]);
-        documents.push(Document {
-            source: source.clone(),
-            address: format!("manual/{stem}.html"),
-            group: row.group,
+impl Document {
+    fn read(workspace: &Path, row: &Row<'_>) -> Result<Self> {
+        Ok(Self {
+            source: row.source.clone(),
+            address: address_of(&row.source),
+            section: row.section.map(str::to_owned),
             name: row.name.to_owned(),
             summary: row.summary.to_owned(),
-            text: read_text(&source)?,
-        });
+            text: read_text(workspace, &row.source)?,
+        })
     }
-    for [source, stem, group, name, summary] in OTHER_DOCUMENTS {
-        documents.push(Document {
-            source: source.to_owned(),
-            address: format!("manual/{stem}.html"),
-            group,
-            name: name.to_owned(),
-            summary: summary.to_owned(),
-            text: read_text(source)?,
-        });
+
+    /// Reads a document that the index does not list. Its title is its name.
+    fn read_unlisted(workspace: &Path, source: &str, section: Option<&str>) -> Result<Self> {
+        let mut document = Self::read(workspace, &Row { section, name: source, source: source.into(), summary: "" })?;
+        if let Some(title) = document.text.lines().find_map(|line| line.strip_prefix("# ")) {
+            document.name = title.replace('`', "");
+        }
+        Ok(document)
     }
-    documents.sort_by_key(|document| GROUPS.iter().position(|group| *group == document.group));
+
+    /// Returns whether this is the page of one command.
+    pub(super) fn is_command(&self) -> bool {
+        self.source.starts_with(COMMAND_FOLDER)
+    }
+}
+
+/// Reads all documents, in the order of the list of pages. The index is the first.
+pub(super) fn read(workspace: &Path) -> Result<Vec<Document>> {
+    let index = read_text(workspace, INDEX)?;
+    let mut rows = rows_of(&index);
+    let first_section = rows.first().with_context(|| format!("{INDEX} lists no page"))?.section;
+    rows.insert(0, Row { section: None, name: "All pages", source: INDEX.into(), summary: "" });
+    rows.insert(1, Row { section: first_section, name: "Overview", source: "README.md".into(), summary: "" });
+
+    let mut unlisted = Vec::new();
+    find_markdown(workspace, "docs", &mut unlisted)?;
+    unlisted.retain(|source| rows.iter().all(|row| row.source != *source));
+    unlisted.sort();
+    let mut commands = Vec::from_iter(unlisted.extract_if(.., |source| source.starts_with(COMMAND_FOLDER)));
+
+    let mut documents = Vec::new();
+    for row in &rows {
+        documents.push(Document::read(workspace, row)?);
+        if row.source == COMMANDS {
+            sort_as_listed(&mut commands, &read_text(workspace, COMMANDS)?);
+            for source in &commands {
+                documents.push(Document::read_unlisted(workspace, source, row.section)?);
+            }
+        }
+    }
+
+    // A new file gets its page at once. `tests/rules/docs.rs` demands its row in the index.
+    let last_section = rows.last().and_then(|row| row.section);
+    for source in &unlisted {
+        documents.push(Document::read_unlisted(workspace, source, last_section)?);
+    }
     Ok(documents)
+}
+
+fn read_text(workspace: &Path, source: &str) -> Result<String> {
+    fs::read_to_string(workspace.join(source)).with_context(|| format!("{source} cannot be read"))
+}
+
+/// Returns `manual/ci/github.html` for `docs/ci/github.md`, and `manual/changelog.html` for `CHANGELOG.md`.
+fn address_of(source: &str) -> String {
+    let special = SPECIAL_ADDRESSES.iter().find(|(path, _)| *path == source);
+    let stem = special.map_or(source.trim_start_matches("docs/").trim_end_matches(".md"), |(_, stem)| stem);
+    format!("manual/{}.html", stem.to_lowercase())
+}
+
+/// Sorts the pages of the commands as the list of commands does. Its text can link to a command above the list too, so
+/// a row of a table counts first.
+fn sort_as_listed(commands: &mut [String], list: &str) {
+    commands.sort_by_cached_key(|source| {
+        let link = format!("({})", source.trim_start_matches("docs/reference/"));
+        let is_row = |line: &str| line.split('|').nth(1).is_some_and(|first_cell| first_cell.contains(&link));
+        (list.lines().position(is_row).unwrap_or(usize::MAX), list.find(&link).unwrap_or(usize::MAX))
+    });
 }
 
 /// Adds the paths of the Markdown files below a folder of the repository.
@@ -102,43 +139,41 @@ fn find_markdown(workspace: &Path, folder: &str, paths: &mut Vec<String>) -> Res
     Ok(())
 }
 
-/// Returns the rows of the README whose first cell is a link.
-fn rows_of(readme: &str) -> Vec<Row<'_>> {
+/// Returns the rows of the index that stand in a section, and whose first cell is a link.
+fn rows_of(index: &str) -> Vec<Row<'_>> {
     let mut rows = Vec::new();
-    let mut group = REFERENCE;
-    for line in readme.lines() {
+    let mut section = None;
+    for line in index.lines() {
+        section = line.strip_prefix("## ").or(section);
         let cells: Vec<&str> = line.split('|').map(str::trim).collect();
         let ["", first_cell, summary, ""] = cells[..] else { continue };
         let link = first_cell.strip_prefix('[').and_then(|rest| rest.strip_suffix(')')?.split_once("]("));
-        match link {
-            Some((name, source)) => rows.push(Row { group, name, source, summary }),
-            // The head row of a table names the group of the rows below it.
-            None if first_cell == "guide" => group = GUIDES,
-            None if first_cell == "reference" => group = REFERENCE,
-            None => {}
+        if let Some((name, link)) = link
+            && section.is_some()
+        {
+            rows.push(Row { section, name, source: path_in_repository(INDEX, link), summary });
         }
     }
     rows
 }
 
-/// Returns the list of all pages, as one more document.
-pub(super) fn list_of(documents: &[Document], address: &str) -> Document {
-    let mut text = "# The manual\n".to_owned();
-    for group in GROUPS {
-        text += &format!("\n## {group}\n\n| page | content |\n|---|---|\n");
-        for Document { name, source, summary, .. } in documents.iter().filter(|document| document.group == group) {
-            text += &format!("| [{name}]({source}) | {summary} |\n");
-        }
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_rows_of_sections_are_pages() {
+        let index = "# Manual\n| [A](a.md) | a |\n## I want to\n- [B](b.md)\n## Project\n| page | content |\n|---|---|\n\
+                     | [Changelog](../CHANGELOG.md) | Releases. |\n";
+        let row =
+            Row { section: Some("Project"), name: "Changelog", source: "CHANGELOG.md".into(), summary: "Releases." };
+        assert_eq!(rows_of(index), [row]);
     }
 
-    // The summaries come from the README, so their links start there.
-    let source = "README.md".to_owned();
-    Document {
-        source,
-        address: address.to_owned(),
-        group: START,
-        name: "All pages".to_owned(),
-        summary: String::new(),
-        text,
+    #[test]
+    fn commands_have_the_order_of_their_list() {
+        let mut commands = ["a", "b", "c"].map(|name| format!("{COMMAND_FOLDER}{name}.md"));
+        sort_as_listed(&mut commands, "See [b](commands/b.md).\n| [c](commands/c.md) | |\n| [b](commands/b.md) | |");
+        assert_eq!(commands, ["c", "b", "a"].map(|name| format!("{COMMAND_FOLDER}{name}.md")));
     }
 }

@@ -25,13 +25,13 @@ pub(super) enum Target {
 }
 
 impl Links<'_> {
-    /// Returns the target of a link, such as `../taps.md#levers`.
+    /// Returns the target of a link, such as `../reference/taps.md#levers`.
     pub(super) fn target(&self, link: &str) -> Target {
         if link.starts_with('#') || link.contains("://") {
             return Target::Address(link.to_owned());
         }
         let (file, anchor) = link.split_at(link.find('#').unwrap_or(link.len()));
-        let path = self.path_in_repository(file);
+        let path = path_in_repository(self.source, file);
 
         if let Some(document) = self.documents.iter().find(|document| document.source == path) {
             Target::Address(format!("{}{}{anchor}", self.root, document.address))
@@ -44,23 +44,23 @@ impl Links<'_> {
 
     /// Returns the address of a picture.
     pub(super) fn picture(&self, link: &str) -> Result<String> {
-        let path = self.path_in_repository(link);
+        let path = path_in_repository(self.source, link);
         let name = path.strip_prefix(PICTURES);
         let name = name.with_context(|| format!("the site lacks the picture {link}; move it to {PICTURES}"))?;
         Ok(format!("{}pictures/{name}", self.root))
     }
+}
 
-    /// Resolves a path that is relative to the document's folder.
-    fn path_in_repository(&self, relative_path: &str) -> String {
-        let mut names: Vec<&str> = self.source.split('/').collect();
-        names.pop();
-        for name in relative_path.split('/') {
-            match name {
-                "" | "." => {}
-                ".." => _ = names.pop(),
-                _ => names.push(name),
-            }
+/// Resolves a path that is relative to the folder of the document `source`.
+pub(super) fn path_in_repository(source: &str, relative_path: &str) -> String {
+    let mut names: Vec<&str> = source.split('/').collect();
+    names.pop();
+    for name in relative_path.split('/') {
+        match name {
+            "" | "." => {}
+            ".." => _ = names.pop(),
+            _ => names.push(name),
         }
-        names.join("/")
     }
+    names.join("/")
 }

@@ -2,10 +2,12 @@
 //!
 //! Its headings get the anchors that GitHub gives them, so the same links work in both places.
 
+use super::entries;
+use super::highlight::highlighted;
 use super::links::{Links, Target};
 use super::search::{self, Passage};
 use anyhow::{Context as _, Result};
-use pulldown_cmark::{CodeBlockKind, Event, HeadingLevel, Options, Parser, Tag, TagEnd, html};
+use pulldown_cmark::{CodeBlockKind, Event, HeadingLevel, Options, Parser, Tag, TagEnd, TextMergeStream, html};
 
 pub(super) struct Rendered {
     pub(super) html: String,
@@ -18,21 +20,6 @@ pub(super) struct Heading {
     pub(super) anchor: String,
     /// Whether it has the second level, which the page's contents list.
     pub(super) is_chapter: bool,
-}
-
-impl Rendered {
-    /// Adds the anchors of earlier releases, which had a dash for punctuation: `network-link` for `[[network.link]]`.
-    pub(super) fn with_earlier_anchors(mut self) -> Self {
-        for Heading { text, anchor, .. } in &self.headings {
-            let words = text.to_lowercase().replace(|c: char| !c.is_alphanumeric(), " ");
-            let earlier_anchor = Vec::from_iter(words.split_whitespace()).join("-");
-            if earlier_anchor != *anchor {
-                let start = format!(" id=\"{anchor}\">");
-                self.html = self.html.replacen(&start, &format!("{start}<span id=\"{earlier_anchor}\"></span>"), 1);
-            }
-        }
-        self
-    }
 }
 
 pub(super) fn escaped(text: &str) -> String {
@@ -53,9 +40,10 @@ pub(super) fn mark_in_code(html: &str, word: &str, markup: &str) -> String {
 /// # Errors
 /// If the document shows a picture that the site lacks.
 pub(super) fn render(text: &str, links: &Links<'_>) -> Result<Rendered> {
-    let mut events: Vec<Event<'_>> = Parser::new_ext(text, Options::ENABLE_TABLES).collect();
+    let mut events: Vec<Event<'_>> = TextMergeStream::new(Parser::new_ext(text, Options::ENABLE_TABLES)).collect();
     let headings = assign_anchors(&mut events);
-    let passages = search::passages(&events);
+    let entries = entries::find(&events);
+    let passages = search::passages(&events, &entries);
 
     let mut row_count = 0;
     let mut code_language = None;
@@ -86,12 +74,18 @@ pub(super) fn render(text: &str, links: &Links<'_>) -> Result<Rendered> {
             _ => {}
         }
     }
+    for entry in &entries {
+        entry.mark(&mut events);
+    }
 
     let mut html = String::new();
     html::push_html(&mut html, events.into_iter());
 
     // Code and tables can be wider than the screen. With the focus, the keyboard scrolls them.
     let html = html.replace("<pre>", "<pre tabindex=\"0\">").replace("<table>", "<table tabindex=\"0\">");
+
+    // The copy button goes into this frame, so that it does not scroll with the code.
+    let html = html.replace("<pre ", "<div class=\"code\"><pre ").replace("</pre>", "</pre></div>");
     Ok(Rendered { html, headings, passages })
 }
 
@@ -140,25 +134,6 @@ fn raw_html(raw: &str, links: &Links<'_>) -> Result<String> {
     Ok(format!("{before} loading=\"lazy\" src=\"{}\"{after}", links.picture(link)?))
 }
 
-/// Marks the commands of a session, and the changed lines of a diff.
-fn highlighted(code: &str, language: &str) -> String {
-    let mut html = String::new();
-    for line in code.split_inclusive('\n') {
-        let element = match language {
-            "console" if line.starts_with("$ ") => Some("b"),
-            "diff" if line.starts_with("--- ") => Some("b"),
-            "diff" if line.starts_with('+') => Some("ins"),
-            "diff" if line.starts_with('-') => Some("del"),
-            _ => None,
-        };
-        match element {
-            Some(name) => html += &format!("<{name}>{}</{name}>", escaped(line)),
-            None => html += &escaped(line),
-        }
-    }
-    html
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -166,7 +141,7 @@ mod tests {
 
     fn rendered(text: &str) -> Result<Rendered> {
         let documents = catalog::read(&crate::workspace())?;
-        render(text, &Links { source: "docs/reports/a.md", root: "../../".to_owned(), documents: &documents })
+        render(text, &Links { source: "docs/project/a.md", root: "../../".to_owned(), documents: &documents })
     }
 
     #[test]
@@ -174,12 +149,12 @@ mod tests {
         let page = rendered("# A library's bug\n## `[[disk.node]]`\n## Limits\n## Limits\n").unwrap();
         let anchors = Vec::from_iter(page.headings.iter().map(|heading| heading.anchor.as_str()));
         assert_eq!(anchors, ["a-librarys-bug", "disknode", "limits", "limits-1"]);
-        assert!(page.with_earlier_anchors().html.contains("<h2 id=\"disknode\"><span id=\"disk-node\"></span>"));
     }
 
     #[test]
     fn links_lead_to_pages_or_to_the_repository() {
-        let page = rendered("[a](../taps.md#levers) [b](../../tests/findings) [c](https://go.dev/dl) <NAME>").unwrap();
+        let page = rendered("[a](../reference/taps.md#levers) [b](../../tests/findings) [c](https://go.dev/dl) <NAME>")
+            .unwrap();
         let expected = "<p><a href=\"../../manual/reference/taps.html#levers\">a</a> <a data-source=\"tests/findings\">b</a> \
                         <a href=\"https://go.dev/dl\">c</a> &lt;NAME&gt;</p>\n";
         assert_eq!(page.html, expected);
@@ -201,5 +176,24 @@ mod tests {
             [["flags", "Flags", "", "One two. Three."], ["row-1", "Flags", "-q", "Be quiet"]]
         );
         assert!(page.html.contains("<tr id=\"row-1\">") && !page.html.contains("style="), "{}", page.html);
+    }
+
+    #[test]
+    fn each_entry_of_a_list_is_a_passage() {
+        let text = "# Keys\n- **`a`, `b`** (default: `f(): 3`): One\n  two.\n- **`-j, --jobs <N>`**: A (b): c.\n\
+                    - **`a`**: Again.\n  - Inner.\n- **`c`** is no entry.\n\n```go\nfunc main()\n```";
+        let page = rendered(text).unwrap();
+        let fields = page.passages.iter().map(|one| [&one.anchor, &one.term, &one.text]);
+        let expected = [
+            ["keys", "", "c is no entry."],
+            ["entry-a", "a, b", "(default: f(): 3): One two."],
+            ["entry-jobs", "-j, --jobs <N>", "A (b): c."],
+            ["entry-a-1", "a", "Again. Inner."],
+        ];
+        assert_eq!(Vec::from_iter(fields), expected);
+
+        let first = "<li class=\"entry\" id=\"entry-a\"><strong><code>a</code>, <code>b</code></strong>\
+                     <span class=\"columns\"> (default: <code>f(): 3</code>)</span><br> One\ntwo.</li>";
+        assert!(page.html.contains(first) && page.html.contains("</span><br> A (b): c."), "{}", page.html);
     }
 }

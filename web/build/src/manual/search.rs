@@ -1,31 +1,41 @@
 //! Splits a document into the passages that the search can find. `manual-search.js` reads them.
 //!
-//! A passage is the text below one heading, or one row of a table. A table of flags has up to a hundred rows, so a link
-//! to its heading would not lead the reader to the flag.
+//! A passage is the text below one heading, one row of a table, or one entry of a reference. A list of flags has up to
+//! a hundred entries, so a link to its heading would not lead the reader to the flag.
 
-use super::catalog::Document;
-use pulldown_cmark::{Event, Tag, TagEnd};
+use super::Page;
+use super::catalog::{Document, INDEX};
+use super::entries::Entry;
+use super::highlight::language_name;
+use pulldown_cmark::{CodeBlockKind, Event, Tag, TagEnd};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// The index only repeats the other pages, and the changelog describes earlier releases.
+const LEFT_OUT: [&str; 2] = [INDEX, "CHANGELOG.md"];
+
+/// Blocks of source code are left out. Settings, commands and output stay: readers search for a key or a message.
+const SOURCE_CODE: [&str; 6] = ["go", "rust", "c", "js", "lua", "diff"];
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Passage {
-    /// The ID of its heading, or of its row.
+    /// The ID of its heading, row or entry.
     pub(super) anchor: String,
     /// The nearest heading above it.
     pub(super) heading: String,
-    /// The first cell of a row. It is empty for other passages.
+    /// The first cell of a row, or the names of an entry. It is empty for other passages.
     pub(super) term: String,
     pub(super) text: String,
 }
 
 /// The part of a document that the next text belongs to.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Part {
     Heading,
     Prose,
     TableHead,
-    FirstCell,
-    OtherCells,
+    Term,
+    Description,
 }
 
 /// Returns the ID of a table's row. The rows of a document count from 1.
@@ -34,11 +44,14 @@ pub(super) fn row_anchor(number: usize) -> String {
 }
 
 /// Returns the passages of a document whose headings have their IDs.
-pub(super) fn passages(events: &[Event<'_>]) -> Vec<Passage> {
+pub(super) fn passages(events: &[Event<'_>], entries: &[Entry]) -> Vec<Passage> {
     let mut sections: Vec<Passage> = Vec::new();
-    let mut rows: Vec<Passage> = Vec::new();
+    let mut definitions: Vec<Passage> = Vec::new();
+    let mut row_count = 0;
     let mut part = Part::Prose;
-    for event in events {
+    let mut in_source_code = false;
+    for (index, event) in events.iter().enumerate() {
+        let mut new_definition = None;
         match event {
             Event::Start(Tag::Heading { id, .. }) => {
                 sections.push(Passage { anchor: id.as_deref().unwrap_or_default().to_owned(), ..Passage::default() });
@@ -46,42 +59,93 @@ pub(super) fn passages(events: &[Event<'_>]) -> Vec<Passage> {
             }
             Event::Start(Tag::TableHead) => part = Part::TableHead,
             Event::Start(Tag::TableRow) => {
-                let heading = sections.last().map(|section| section.heading.clone()).unwrap_or_default();
-                rows.push(Passage { anchor: row_anchor(rows.len() + 1), heading, ..Passage::default() });
-                part = Part::FirstCell;
+                row_count += 1;
+                new_definition = Some(row_anchor(row_count));
             }
-            Event::End(TagEnd::TableCell) if matches!(part, Part::FirstCell) => part = Part::OtherCells,
+            Event::Start(Tag::Item) => {
+                new_definition = entries.iter().find(|entry| entry.start == index).map(|entry| entry.anchor.clone());
+            }
+            Event::End(TagEnd::TableCell) if part == Part::Term => part = Part::Description,
+            Event::End(TagEnd::Strong) if entries.iter().any(|entry| entry.names_end == index) => {
+                part = Part::Description;
+            }
+            Event::End(TagEnd::Item) if entries.iter().any(|entry| entry.end == index) => part = Part::Prose,
             Event::End(TagEnd::Heading(_) | TagEnd::Table) => part = Part::Prose,
+            Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(fence))) => {
+                in_source_code = SOURCE_CODE.contains(&language_name(fence));
+            }
+            Event::End(TagEnd::CodeBlock) => in_source_code = false,
             _ => {}
         }
+        if let Some(anchor) = new_definition {
+            let heading = sections.last().map(|section| section.heading.clone()).unwrap_or_default();
+            definitions.push(Passage { anchor, heading, ..Passage::default() });
+            part = Part::Term;
+        }
 
-        let words = match event {
-            Event::Text(words) | Event::Code(words) => words.as_ref(),
-            Event::SoftBreak | Event::HardBreak => " ",
-            Event::End(TagEnd::Paragraph | TagEnd::Item | TagEnd::TableCell) => " ",
-            _ => continue,
-        };
         let field = match part {
             Part::Heading => sections.last_mut().map(|section| &mut section.heading),
             Part::Prose => sections.last_mut().map(|section| &mut section.text),
             Part::TableHead => None,
-            Part::FirstCell => rows.last_mut().map(|row| &mut row.term),
-            Part::OtherCells => rows.last_mut().map(|row| &mut row.text),
+            Part::Term => definitions.last_mut().map(|definition| &mut definition.term),
+            Part::Description => definitions.last_mut().map(|definition| &mut definition.text),
         };
-        if let Some(field) = field {
-            field.push_str(words);
+        if let Some(field) = field.filter(|_| !in_source_code) {
+            field.push_str(words_of(event));
         }
     }
 
-    sections.append(&mut rows);
+    sections.append(&mut definitions);
     for passage in &mut sections {
-        passage.text = Vec::from_iter(passage.text.split_whitespace()).join(" ");
+        // The description of an entry starts with a colon.
+        passage.text = Vec::from_iter(passage.text.trim_start_matches(": ").split_whitespace()).join(" ");
     }
     sections
 }
 
-/// Returns the part of `search.json` for one document.
-pub(super) fn index_of(document: &Document, passages: &[Passage]) -> Value {
-    let fields = |Passage { anchor, heading, term, text }: &Passage| json!([anchor, heading, term, text]);
-    json!({ "name": document.name, "address": document.address, "passages": Vec::from_iter(passages.iter().map(fields)) })
+fn words_of<'a>(event: &'a Event<'_>) -> &'a str {
+    match event {
+        Event::Text(words) | Event::Code(words) => words,
+        Event::SoftBreak | Event::HardBreak | Event::Start(Tag::List(_)) => " ",
+        Event::End(TagEnd::Paragraph | TagEnd::Item | TagEnd::TableCell) => " ",
+        _ => "",
+    }
+}
+
+/// Returns the content of `search.json`. Many commands share a flag, so a passage has only the number of its text.
+pub(super) fn index(pages: &[Page<'_>]) -> Value {
+    let mut texts: Vec<&str> = Vec::new();
+    let mut text_numbers: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut indexed_pages = Vec::new();
+    for Page { document, rendered } in pages.iter().filter(|page| !LEFT_OUT.contains(&page.document.source.as_str())) {
+        let mut passages = Vec::new();
+        for Passage { anchor, heading, term, text } in &rendered.passages {
+            let text_number = *text_numbers.entry(text).or_insert_with(|| {
+                texts.push(text);
+                texts.len() - 1
+            });
+            passages.push(json!([anchor, heading, term, text_number]));
+        }
+
+        let Document { name, address, section, summary, .. } = document;
+        indexed_pages.push(json!({
+            "name": name,
+            "address": address,
+            "section": section,
+            "summary": summary,
+            "kind": kind_of(document),
+            "passages": passages,
+        }));
+    }
+    json!({ "pages": indexed_pages, "texts": texts })
+}
+
+/// Returns the kind of a page, by which the search orders equal matches.
+fn kind_of(document: &Document) -> &'static str {
+    match document.section.as_deref() {
+        _ if document.is_command() => "command",
+        Some("Reference") => "reference",
+        Some("Project") => "project",
+        _ => "guide",
+    }
 }
