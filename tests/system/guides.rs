@@ -258,8 +258,13 @@ fn lab() {
 }
 
 #[test]
-fn page() {
-    Session::new().follow_page("learn/browser.md");
+fn lecture() {
+    Session::new().follow_page("learn/lecture.md");
+}
+
+#[test]
+fn lessons() {
+    Session::new().follow_page("learn/lessons.md");
 }
 
 #[test]
