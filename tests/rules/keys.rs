@@ -256,11 +256,11 @@ fn lesson_tables() -> BTreeSet<Vec<String>> {
 
 #[test]
 fn every_key_of_a_lesson_has_one_row() {
-    assert_documented(&lesson_tables(), 4, &read("docs/project/formats.md"));
+    assert_documented(&lesson_tables(), 4, &read("docs/reference/lesson-file.md"));
 }
 
 #[test]
 #[should_panic(expected = r#"for each of ["name", "off", "on", "variant"]"#)]
 fn a_forgotten_table_is_reported() {
-    assert_documented(&lesson_tables(), 4, &read("docs/project/formats.md").replace("generated: keys rule", ""));
+    assert_documented(&lesson_tables(), 4, &read("docs/reference/lesson-file.md").replace("generated: keys rule", ""));
 }
