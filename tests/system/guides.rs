@@ -123,6 +123,24 @@ impl Session {
         }
         merged_output(command)
     }
+
+    /// Runs a command in a terminal, and compares a picture of that terminal with a file in `web/pictures`.
+    #[cfg(target_os = "linux")]
+    fn check_terminal_picture(&self, line: &str, name: &str) {
+        let mut script = with_caches(Command::new("script"));
+        script.current_dir(&self.folder).env_remove("RAFTBOX_COMPILER");
+        let made = crate::terminal::picture(script, crate::tools::RAFTBOX, line);
+
+        let file = in_checkout("web/pictures").join(name);
+        if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
+            fs::write(&file, &made).unwrap();
+        }
+        let shown = fs::read_to_string(file).unwrap();
+        assert!(
+            shown == made,
+            "{name} is not this picture; with Rust 1.95.0, UPDATE_GOLDENFILES=1 replaces it:\n{made}"
+        );
+    }
 }
 
 /// Splits a command into words. A word in quotation marks can have spaces.
@@ -238,12 +256,18 @@ fn your_tests() {
 
 #[test]
 fn debugger() {
-    Session::new().follow_page("failures/debugger.md");
+    let mut session = Session::new();
+    session.follow_page("failures/debugger.md");
+    #[cfg(target_os = "linux")]
+    session.check_terminal_picture("raftbox debug --seed 0 at e292", "debugger.svg");
 }
 
 #[test]
 fn coverage() {
-    Session::new().follow_page("failures/coverage.md");
+    let mut session = Session::new();
+    session.follow_page("failures/coverage.md");
+    #[cfg(target_os = "linux")]
+    session.check_terminal_picture("raftbox test chaos --seeds 0..3 --cover cover.info", "coverage.svg");
 }
 
 #[test]

@@ -35,6 +35,8 @@ mod scripts;
 mod servers;
 mod situations;
 mod steady;
+#[cfg(target_os = "linux")]
+mod terminal;
 mod tokio;
 mod tools;
 mod verdicts;
