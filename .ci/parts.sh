@@ -114,6 +114,20 @@ costly_tests() {
 
 benchmarks() { with_page cargo test --locked --release --package raftbox-benches --benches; }
 
+# Makes the pictures of the manual and the site into a scratch folder. Fonts differ between machines, so it compares no pixels.
+pictures() {
+  local missing=() folder=$results/pictures
+  have chromium || have google-chrome || missing+=(chromium)
+  have curl || missing+=(curl)
+  have pngquant || missing+=(pngquant)
+  have img2webp || missing+=(webp)
+  [ ${#missing[@]} = 0 ] || install_packages "${missing[@]}"
+
+  rm -rf "$folder"
+  RAFTBOX=$results/raftbox with_page bash .ci/pictures "$folder"
+  RAFTBOX=$results/raftbox sharing bash .ci/bug-pictures "$folder/bugs"
+}
+
 one_wasmtime() {
   local builds
   builds=$(find target/*/ -name 'libwasmtime-*.rlib')

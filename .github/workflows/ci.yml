@@ -41,6 +41,9 @@ jobs:
           - job: hunts
             tier: release
             parts: hunts suites taps native_findings examples benchmarks
+          - job: pictures
+            tier: release
+            parts: pictures
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
