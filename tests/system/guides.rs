@@ -198,8 +198,8 @@ fn scripts() {
 }
 
 #[test]
-fn experiments() {
-    Session::new().follow_page("learn/experiments.md");
+fn outages() {
+    Session::new().follow_page("uses/outages.md");
 }
 
 #[test]
