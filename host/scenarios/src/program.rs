@@ -48,6 +48,7 @@ pub use hosts::Hosts;
 pub use operator::{DEFAULT_REPLY_TIMEOUT, Operator, Replacement};
 pub use orders::DEFAULT_KEYS;
 pub use pace::Pace;
+pub(crate) use pace::chaos_faults_of_programs;
 pub use start::Restart;
 
 use crate::keyword::keywords;

@@ -133,6 +133,13 @@ fn map_times(value: &mut Value, new_time: &dyn Fn(Micros) -> Micros) {
     }
 }
 
+/// Returns the table `[faults]` that `chaos` adds for real servers, before its times are scaled.
+pub(crate) fn chaos_faults_of_programs() -> Table {
+    let mut changes = CHANGES_FOR_PROGRAMS.parse::<Table>().expect("a profile is TOML");
+    let Some(Value::Table(faults)) = changes.remove("faults") else { unreachable!("the profile has faults") };
+    faults
+}
+
 impl Scenario {
     /// Whether this is a cluster of programs whose faults should be [fitted](Self::read_paced) to its elections.
     #[must_use]
@@ -227,6 +234,29 @@ mod tests {
             let mistake = read(head, value, None).unwrap_err().to_string();
             assert!(mistake.contains(reason), "{value}: {mistake}");
         }
+    }
+
+    #[test]
+    fn the_fields_that_a_file_leaves_out_of_a_fault_follow_the_elections() {
+        let text = "program.go = '.'\nclient.protocol = 'http'\nprofile = 'chaos'\nfaults.crash.every = '1s'\n\
+            faults.moves.only = ['catch-up']\nvariant.rare.faults.kill.every = '9s'";
+        Scenario::read_variant("a", text, Some("rare"), None).unwrap();
+
+        let slow = Pace { start: 0, election: 2 * ASSUMED_ELECTION };
+        let faults = Scenario::read_paced("a", text, Some("rare"), slow).unwrap().faults;
+        let crash = faults.crash.unwrap();
+        let kill = faults.kill.unwrap();
+        let moves = faults.moves.unwrap();
+        let times = [crash.every, crash.lasts.high, kill.every, kill.lasts.high, moves.every, moves.patience];
+        assert_eq!(times.map(|time| time.0 / 1_000), [1_000, 1_200, 9_000, 1_200, 600, 3_000]);
+        assert!(moves.vary && moves.only == ["catch-up"]);
+    }
+
+    #[test]
+    fn a_flag_can_set_one_field_of_a_fault_that_comes_only_with_the_pace() {
+        let mut scenario = Scenario::read("a", "program.go = '.'\nprofile = 'chaos'", None).unwrap();
+        scenario.set_key("faults.kill.every", "9s").unwrap();
+        assert_eq!(scenario.faults.kill.unwrap().every.to_string(), "9s");
     }
 
     #[test]

@@ -11,7 +11,8 @@
 
 use super::{SHRUNK_MARK, hints};
 use crate::mistake::{Mistake, WrongKey, describe_unknown, find};
-use crate::reader::{self, PathPart, ValueError};
+use crate::program::chaos_faults_of_programs;
+use crate::reader::{self, ErrorKind, PathPart, ValueError};
 use crate::switches::UndescribedFault;
 use crate::{OwnFile, PROFILES, Program, Scenario, profile_text, seed, switches, variant};
 
@@ -104,17 +105,19 @@ impl Scenario {
         };
         let mut file_table = reader::parse(file, text)?;
 
-        // The file must be valid without its profile and its variants.
-        // A *switch*, such as `crash = false`, refers to the profile, so it is left out here.
-        let mut without_switches = file_table.clone();
-        switches::remove(&mut without_switches);
-        let (file_alone, _) = Self::from_table(without_switches).map_err(wrong_value)?;
-
         // Begin with the profile. If the caller has chosen it, the file is not to blame for its name.
-        let profile_name = profile.unwrap_or(&file_alone.profile);
+        let own_profile = file_table.get("profile").and_then(toml::Value::as_str);
+        let profile_name = &profile.or(own_profile).map_or_else(|| Self::default().profile, str::to_owned);
         let defaults = profile_text(profiles, profile_name)
             .map_err(|what| mistake(find(text, "profile").filter(|_| profile.is_none()), what))?;
         let mut merged = reader::parse(profile_name, defaults)?;
+
+        // The file must be valid without its variants, and without its profile, except for the fields of faults.
+        // A *switch*, such as `crash = false`, refers to the profile, so it is left out here.
+        let profile_faults = &faults_of_profile(profile_name, &merged, file_table.contains_key("program"));
+        let mut without_switches = file_table.clone();
+        switches::remove(&mut without_switches);
+        let (file_alone, _) = Self::from_table(without_switches, profile_faults).map_err(wrong_value)?;
 
         // Add the file.
         let variants = variant::take_variants(&mut file_table).map_err(|what| mistake(find(text, "variant"), what))?;
@@ -146,8 +149,8 @@ impl Scenario {
             merged.insert("name".into(), variant::full_name(&file_alone.name, variant).into());
         }
 
-        merged.insert("profile".into(), profile_name.into());
-        Self::from_table(merged).map_err(|mut error| {
+        merged.insert("profile".into(), profile_name.as_str().into());
+        Self::from_table(merged, profile_faults).map_err(|mut error| {
             let Some(variant) = variant else { return wrong_value(error) };
             // The steps of a variant follow those of the file.
             if let [PathPart::Key(key), PathPart::Item(index), ..] = &mut error.path[..]
@@ -160,10 +163,16 @@ impl Scenario {
         })
     }
 
-    /// Converts a table to a scenario and its seed.
-    fn from_table(mut table: toml::Table) -> Result<(Self, Option<u64>), ValueError> {
+    /// Converts a table to a scenario and its seed. If a fault lacks a required field, `profile_faults` provides it.
+    fn from_table(mut table: toml::Table, profile_faults: &toml::Table) -> Result<(Self, Option<u64>), ValueError> {
         let seed = seed::take(&mut table)?;
-        let mut scenario: Self = reader::read(&table.into())?;
+        let mut file = toml::Value::from(table);
+        let mut scenario: Self = loop {
+            match reader::read(&file) {
+                Ok(scenario) => break scenario,
+                Err(error) => add_missing_field(&mut file, &error, profile_faults).ok_or(error)?,
+            }
+        };
         scenario.fill_operator_defaults();
         // The web page starts no programs, and the scenario of a recorded run is complete.
         if let Some(program) = scenario.program.as_mut().filter(|_| !cfg!(target_family = "wasm")) {
@@ -189,6 +198,35 @@ impl Scenario {
             None => Ok(()),
         }
     }
+}
+
+/// Returns the table `[faults]` of a profile, with each kind that a file can change in part.
+///
+/// For real servers, `chaos` gets more kinds, such as `kill`, but only when raftbox has timed their elections and reads
+/// the file again. Until then, the unscaled values of those kinds stand in.
+fn faults_of_profile(name: &str, profile: &toml::Table, has_programs: bool) -> toml::Table {
+    // The web page starts no programs.
+    let gets_more_kinds = name == "chaos" && has_programs && !cfg!(target_family = "wasm");
+    let mut faults = if gets_more_kinds { chaos_faults_of_programs() } else { toml::Table::new() };
+    if let Some(toml::Value::Table(own)) = profile.get("faults") {
+        merge_tables(&mut faults, own);
+    }
+    faults
+}
+
+/// Mends an error such as "`[faults.crash]` needs `lasts`" with the value of the profile. Returns `None` for any other
+/// error, and if the profile lacks that value too.
+fn add_missing_field(file: &mut toml::Value, error: &ValueError, profile_faults: &toml::Table) -> Option<()> {
+    let ErrorKind::MissingKey(field) = error.kind else { return None };
+    let [PathPart::Key(table), PathPart::Key(kind)] = error.path.as_slice() else { return None };
+    if table != "faults" {
+        return None;
+    }
+
+    let value = profile_faults.get(kind)?.get(field)?;
+    let fault = file.get_mut(table)?.get_mut(kind)?.as_table_mut()?;
+    let was_missing = fault.insert(field.into(), value.clone()).is_none();
+    was_missing.then_some(())
 }
 
 /// Changes the defaults of a profile, which are written for raftbox's own Raft nodes, for real servers.
@@ -268,6 +306,24 @@ mod tests {
         let mut scenario = read(&text, None).unwrap();
         scenario.faults.switch_off("kill").unwrap();
         assert_eq!(mix(&scenario, 0).faults.kill, None);
+    }
+
+    #[test]
+    fn a_file_can_change_one_field_of_a_fault_of_its_profile() {
+        let crashes = |fields: &str| read(&format!("profile = 'chaos'\nfaults.crash = {{ {fields} }}"), None).unwrap();
+        assert_eq!(crashes("every = '1s'"), crashes("every = '1s', lasts = ['100ms', '4s']"));
+        assert_eq!(crashes("again = '1/2'"), crashes("again = '1/2', every = '4s', lasts = ['100ms', '4s']"));
+
+        for (text, reason) in [
+            ("faults.crash.every = '1s'", "[faults.crash] needs `lasts`"),
+            ("profile = 'chaos'\nfaults.wipe.every = '1s'", "[faults.wipe] needs `lasts`"),
+            ("profile = 'chaos'\nfaults.kill.every = '1s'", "[faults.kill] needs `lasts`"),
+            ("profile = 'chaos'\nfaults.crash.evry = '1s'", "unknown key `evry`"),
+            ("profile = 'chaso'\nfaults.crash.every = '1s'", "chaso"),
+        ] {
+            let mistake = read(text, None).unwrap_err();
+            assert!(mistake.lines().next().unwrap().contains(reason), "{mistake}");
+        }
     }
 
     #[test]

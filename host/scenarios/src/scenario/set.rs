@@ -4,7 +4,8 @@
 
 use super::merge_tables;
 use crate::mistake::describe_unknown;
-use crate::{OwnFile, Scenario, reader};
+use crate::program::chaos_faults_of_programs;
+use crate::{FaultKind, OwnFile, Scenario, reader};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use toml::{Table, Value};
@@ -26,7 +27,10 @@ impl Scenario {
             "clock" => set_in(&mut self.clock, key, text)?,
             "clients" if self.has_programs() => return Err("[clients] is for guests, and has no effect here".into()),
             "clients" => set_in(&mut self.clients, key, text)?,
-            "faults" => set_in(&mut self.faults, key, text)?,
+            "faults" => {
+                self.add_fault_of_paced_profile(key)?;
+                set_in(&mut self.faults, key, text)?
+            }
             "limits" if !self.has_programs() => return Err("[limits] is for programs, and has no effect here".into()),
             "limits" => set_in(self.limits.get_or_insert_default(), key, text)?,
             "node" => return Err(format!("a setting of the nodes needs no table; write {key}={text}")),
@@ -39,6 +43,21 @@ impl Scenario {
             Some(unused) => Err(unused.what),
             None => Ok(()),
         }
+    }
+
+    /// Adds the kind of a key such as `kill.every`, if `chaos` would add it only after raftbox has timed the elections
+    /// of the servers. Its values only stand in: raftbox then reads the file again, and repeats each `--set`.
+    fn add_fault_of_paced_profile(&mut self, key: &str) -> Result<(), String> {
+        let Some(kind) = key.split_once('.').and_then(|(kind, _field)| FaultKind::from_key(kind)) else {
+            return Ok(());
+        };
+        if self.wants_pace()
+            && !self.faults.has(kind)
+            && let Some(fault) = chaos_faults_of_programs().get(kind.key())
+        {
+            set_in(&mut self.faults, kind.key(), &fault.to_string())?;
+        }
+        Ok(())
     }
 }
 
