@@ -21,7 +21,7 @@ use crate::cli::results::account::SeedAccount;
 use crate::cluster::Built;
 use crate::environment::Environment;
 use anstyle::Style;
-use raftbox_check::{BreachKind, Caveat};
+use raftbox_check::{BreachKind, Caveat, Clue};
 use raftbox_explain::failure::{BriefRow, Line, RowKind};
 use raftbox_explain::timeline::FAULT;
 use raftbox_scenario::judgement::Failure;
@@ -49,7 +49,18 @@ pub(crate) fn message_above_account(failure: &Failure) -> String {
             what.extend(caveats.map(Caveat::to_string));
             Failure { what, ..failure.clone() }.to_string()
         }
-        _ => failure.to_string(),
+        _ => message(failure),
+    }
+}
+
+/// Returns the message of a failure. It offers `syncs = false` only if the server has not synced later either. A server
+/// that syncs too late must wait for that sync, and the key would only hide its bug.
+pub(crate) fn message(failure: &Failure) -> String {
+    let mut clues = failure.breach.iter().flat_map(|breach| &breach.clues);
+    if clues.any(|clue| matches!(clue, Clue::LateSync(..))) {
+        failure.to_string().replace(&Caveat::NoSync.to_string(), "")
+    } else {
+        failure.to_string()
     }
 }
 
@@ -190,5 +201,24 @@ fn add_rows(screen: &mut Screen, rows: Vec<BriefRow>) {
             RowKind::MarkedStep | RowKind::MarkedSource | RowKind::Duty | RowKind::Finding => screen.add(row),
         }
         previous_label = label;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use raftbox_check::Breach;
+    use raftbox_event::EventNumber;
+    use raftbox_observe::EventRef;
+
+    #[test]
+    fn a_server_that_syncs_too_late_is_not_told_to_accept_that() {
+        let event = EventNumber::new(7);
+        let mut breach = Breach::new("saved-before-reply", EventRef::new(event, 0), "S1 replied".into());
+        breach.caveats.push(Caveat::NoSync);
+        assert!(message_above_account(&breach.clone().into()).contains("`syncs = false`"));
+
+        breach.clues.push(Clue::LateSync(1, event.next()));
+        assert_eq!(message_above_account(&breach.into()), "saved-before-reply by event 7: S1 replied");
     }
 }

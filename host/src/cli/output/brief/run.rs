@@ -59,7 +59,7 @@ pub(crate) fn print_story_and_causes(
             accounts.iter().find(|seed_account| cause.first.breach.as_ref() == Some(&seed_account.account.breach));
         let message = match seed_account {
             Some(_) => causes::message_above_account(&cause.first),
-            None => cause.first.to_string(),
+            None => causes::message(&cause.first),
         };
         let heading = causes::heading(&cause, &message, environment);
         let height = free_lines.saturating_sub(heading.height());

@@ -56,7 +56,7 @@ pub(crate) fn print_cause_without_account(
     cause: &Cause,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    causes::heading_in_search(cause, &cause.first.to_string(), printer).print(out)
+    causes::heading_in_search(cause, &causes::message(&cause.first), printer).print(out)
 }
 
 /// Prints the heading of a cause whose account follows. Returns its height.
