@@ -203,7 +203,7 @@ pub(crate) fn describe_pass(report: &Report<'_>) -> String {
         sentence += &format!(" over {} operations", format_thousands(operations));
     }
     if judged < held.len() {
-        sentence += &format!("; {} had nothing to examine", held.len() - judged);
+        sentence += &format!("; {} more did not apply to this run", held.len() - judged);
     }
     sentence
 }

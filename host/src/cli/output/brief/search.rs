@@ -206,7 +206,7 @@ fn describe_evidence(scope: &Scope) -> Option<String> {
     }
     let unexamined = scope.items(Topic::Property).count() - judged.len();
     if unexamined > 0 {
-        sentence += &format!("; {unexamined} had nothing to examine");
+        sentence += &format!("; {unexamined} more did not apply");
     }
     Some(sentence)
 }

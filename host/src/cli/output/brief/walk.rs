@@ -13,6 +13,7 @@ use crate::environment::Environment;
 use anstyle::Style;
 use raftbox_event::printable;
 use raftbox_explain::failure::{BriefRow, RowKind, WRONG};
+use raftbox_scenario::Setting;
 use raftbox_tools::steps::LEGEND;
 use std::io::{self, Write};
 
@@ -42,7 +43,7 @@ pub(crate) fn print(
     screen.add(format!("\n{BOLD}Seed {seed}, shrunk from {} steps to {}{BOLD:#}\n", shrunk.before, shrunk.len()));
     screen.add(format!("{FAINT}{}{FAINT:#}\n", wrap(LEGEND, 0, width)));
 
-    let settings = Vec::from_iter(shrunk.plan.scenario.node.iter().map(|(key, value)| format!("{key} = {value}")));
+    let settings = Vec::from_iter(shrunk.plan.scenario.node.iter().map(|(key, value)| describe_setting(key, value)));
     if !settings.is_empty() {
         let sentence = format!("The nodes have {}.", settings.join(", "));
         screen.add(format!("{FAINT}{}{FAINT:#}\n", wrap(&printable(&sentence), 0, width)));
@@ -77,11 +78,21 @@ pub(crate) fn print(
     screen.print(out)
 }
 
+/// Describes a setting of the nodes. The name `no_op` does not explain itself, so it gets its meaning.
+fn describe_setting(key: &str, value: &Setting) -> String {
+    let meaning = match (key, value) {
+        ("no_op", Setting::Switch(false)) => " (a new leader appends no empty entry)",
+        ("no_op", Setting::Switch(true)) => " (a new leader appends an empty entry)",
+        _ => "",
+    };
+    format!("{key} = {value}{meaning}")
+}
+
 /// Adds the node's action that caused the violation, with its source line, and any step that a node failed to take.
 fn add_marked_step(screen: &mut Screen, account: &[BriefRow], width: Option<usize>) {
-    for BriefRow { label, mark, text, kind } in account {
+    for BriefRow { label, text, kind, .. } in account {
         match kind {
-            RowKind::MarkedStep if *mark == WRONG => screen.add(screen.marked(WRONG, Style::new(), text)),
+            // The violation right above has the mark of the wrong step already.
             RowKind::MarkedStep => screen.add(screen.marked(' ', Style::new(), text)),
             RowKind::MarkedSource => screen.add(format!("  {BOLD}{}{BOLD:#}\n", wrap(text, 2, width))),
             RowKind::Duty => screen.add(screen.marked(' ', BOLD, &format!("{label}: {text}"))),
