@@ -25,7 +25,8 @@ pub(crate) enum GoroutineOrder {
 /// The options of all commands that run programs.
 #[derive(clap::Args, Clone, Debug)]
 pub(crate) struct Options {
-    /// Seeds to run: 0..1000 is a thousand seeds, 7 is one. Seed 0 has the usual schedule, and is the default
+    /// Seeds to run: 0..1000 is a thousand seeds, 7 is one. Seed 0 has the usual schedule. For a project,
+    /// `raftbox test` runs 20 to 200 seeds by default; otherwise the default is seed 0
     #[arg(long, alias = "seed", value_name = "A..B", value_parser = parse_range, help_heading = "Run options")]
     pub(crate) seeds: Option<Range<u64>>,
     /// Fail a test whose nodes break a rule of Raft, instead of printing a warning
