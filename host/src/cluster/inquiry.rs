@@ -84,7 +84,7 @@ impl Nodes {
             (&account.breach, &scene),
             interrupted
         ));
-        Ok(unless_interrupted(tried, interrupted)?.map(|tried| tried.describe(account.shrink_command())))
+        Ok(unless_interrupted(tried, interrupted)?.map(|tried| tried.describe()))
     }
 
     /// Finds the variations of the machine that a failure of programs needs, by running the plan without each one.

@@ -263,13 +263,6 @@ impl FailureAccount {
         self.duty = Some(duty);
     }
 
-    /// Returns the command that shrinks its failure.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn shrink_command(&self) -> &'static str {
-        if self.has_programs { "raftbox cluster --shrink FILE" } else { "raftbox shrink" }
-    }
-
     /// Returns the steps of its picture.
     pub(crate) fn steps(&self) -> impl Iterator<Item = &Line> {
         self.chain.iter().chain(&self.ending)

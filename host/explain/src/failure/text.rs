@@ -162,11 +162,7 @@ impl FailureAccount {
         let mut rows: Vec<_> =
             self.findings_of_trials().iter().map(|(label, text)| unmarked_row(label, text)).collect();
         if self.lab.is_none() && self.needed.is_none() {
-            let command = self.shrink_command();
-            rows.push(unmarked_row(
-                "needed",
-                &format!("not tried; `{command}` finds the faults that this failure needs"),
-            ));
+            rows.push(unmarked_row("needed", "not tried; `raftbox shrink` finds the faults that this failure needs"));
         }
         rows.extend(self.first_question().map(|command| unmarked_row("debug", &command)));
         rows

@@ -51,7 +51,7 @@ pub struct SuspectReport {
 impl SuspectReport {
     /// Returns the row `needed` of an account. Without a clear result, it recommends the command that shrinks.
     #[must_use]
-    pub fn describe(&self, shrink_command: &str) -> String {
+    pub fn describe(&self) -> String {
         let needed = self.descriptions(Relevance::Needed);
         if !needed.is_empty() {
             let pronoun = if needed.len() == 1 { "it" } else { "any one" };
@@ -65,7 +65,7 @@ impl SuspectReport {
         } else {
             format!("even a delay of 1 ms for {} hides the failure", names(unknown))
         };
-        format!("not known: {finding}; `{shrink_command}` tries all faults")
+        format!("not known: {finding}; `raftbox shrink` tries all faults")
     }
 
     fn descriptions(&self, relevance: Relevance) -> Vec<&str> {
@@ -110,8 +110,15 @@ impl Suspect {
 
         without.scenario.check().ok()?;
         delayed.scenario.check().ok()?;
-        let description = format!("{} at {}", step.sentence(), seconds(self.at));
-        Some(Candidate { description, without, control: Some(delayed) })
+        Some(Candidate { description: describe_fault(&step, self.at), without, control: Some(delayed) })
+    }
+}
+
+/// Names a fault with its time. A crash within a turn waits for a fitting turn, so it can happen long after `at`.
+fn describe_fault(step: &Step, at: Micros) -> String {
+    match step.act {
+        Act::Crash(target, Some(_)) => format!("crash {target} during a turn after {}", seconds(at)),
+        _ => format!("{} at {}", step.sentence(), seconds(at)),
     }
 }
 
