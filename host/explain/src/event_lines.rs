@@ -18,7 +18,7 @@
 //! |---|---|
 //! | `▲` | a node boots, recovers, or resumes |
 //! | `◆` | a role changes |
-//! | `◇` | the operator of programs acts, or their members change |
+//! | `◇` | raftbox or the operator acts on programs, or their members change |
 //! | `→` | a client or a node sends a message |
 //! | `●` | a message arrives |
 //! | `✓` | something is durable, committed, applied, answered or healed |
@@ -38,7 +38,7 @@ pub use super::marks::Tone;
 pub use super::phrases::{clock, level, log_line, milliseconds, names, operation, printable, read_mode, reply, role};
 pub use super::refusals::refusal;
 
-use super::marks::marking;
+use super::marks::{RAFTBOX, is_action_of_raftbox, marking};
 use super::phrases::{
     attempt_suffix, describe_members, describe_request, describe_rpc, describe_script_note, is_error_level,
 };
@@ -85,6 +85,14 @@ impl Line {
         let (mark, tone) = if is_error_level(log_level) { ('!', Tone::Bad) } else { ('·', Tone::Plain) };
         let who = Endpoint::of_node(node).to_string();
         Self { at, who, mark, what: level(log_level), detail: one_line(text), tone }
+    }
+
+    /// Changes the line of this event for people: an action of raftbox itself gets another word than "operator".
+    #[doc(hidden)]
+    pub fn name_actor(&mut self, event: &Event<'_>) {
+        if is_action_of_raftbox(event) {
+            self.what = RAFTBOX;
+        }
     }
 }
 
@@ -323,6 +331,7 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
 mod tests {
     use super::*;
     use raftbox_abi::Note;
+    use raftbox_event::Operation;
 
     fn lines(events: &[(Micros, Event<'_>)]) -> Vec<String> {
         let mut text = Text::new(|datagram: &[u8]| Some(format!("<{}>", String::from_utf8_lossy(datagram))));
@@ -334,6 +343,19 @@ mod tests {
             text.line(&Observed { index, at: *at, event, note: note.as_ref() }).to_string()
         };
         (0..).zip(events).map(line).collect()
+    }
+
+    #[test]
+    fn people_see_whether_raftbox_or_the_operator_acts() {
+        for (operation, word) in
+            [(Operation::Pulls(Lever::Snapshot, ""), "raftbox"), (Operation::ShutsDown, "operator")]
+        {
+            let event = &Event::Cause(operation.on(1));
+            let mut line = Text::new(|_: &[u8]| None).line(&Observed { index: 0, at: 0, event, note: None });
+            assert_eq!(line.what, "operator", "JSON has this word");
+            line.name_actor(event);
+            assert_eq!(line.what, word);
+        }
     }
 
     #[test]

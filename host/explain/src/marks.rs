@@ -8,7 +8,7 @@
 
 use raftbox_abi::client::Reply;
 use raftbox_abi::note::Body;
-use raftbox_event::{Cause, Connection, Decision, Effect, Event, Input};
+use raftbox_event::{Cause, Connection, Decision, Effect, Event, Input, Operation};
 use raftbox_observe::Observed;
 
 /// The meaning of a line, as a hint for its colour. The mark or the words always show it too.
@@ -35,6 +35,24 @@ pub(super) fn marking(observed: &Observed<'_>) -> Marking {
         Event::Cause(cause) => cause_marking(cause),
         Event::Effect(effect) => effect_marking(effect, observed.note.map(|note| &note.body)),
     }
+}
+
+/// The word that people see for an event of [`is_action_of_raftbox`]. JSON keeps the word "operator".
+pub(super) const RAFTBOX: &str = "raftbox";
+
+/// Whether an event is stored like an action of the operator, although raftbox itself acts, as with a lever or a move.
+pub(super) fn is_action_of_raftbox(event: &Event<'_>) -> bool {
+    let Some((_, operation)) = Operation::of(event) else { return false };
+    matches!(
+        operation,
+        Operation::FaultsBegin
+            | Operation::Pulls(..)
+            | Operation::Orders(_)
+            | Operation::HoldsClients(_)
+            | Operation::Move(..)
+            | Operation::FailsCall(..)
+            | Operation::TakesCensus
+    )
 }
 
 fn cause_marking(cause: &Cause) -> Marking {

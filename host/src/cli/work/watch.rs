@@ -262,7 +262,10 @@ impl<'a, 'h> Watch<'a, 'h> {
         }
 
         // The formatter describes a message when a node sends it, so it must see every event.
-        let line = formatter.line(observed);
+        let mut line = formatter.line(observed);
+        if self.json_event_count.is_none() {
+            line.name_actor(observed.event);
+        }
         if filter.selects(observed) {
             self.print_event_line(observed.number(), &line);
         }

@@ -3,7 +3,7 @@
 //! The diagram has a *lane* for each node and client. An event is a *cause*, an input such as a fault, or an *effect*
 //! of a node. [`Seen`] has an event with its `body`, if it is a node's report of a step of Raft.
 
-use crate::marks::{Tone, marking};
+use crate::marks::{RAFTBOX, Tone, is_action_of_raftbox, marking};
 use crate::view::{EventRef, Seen, View, lane};
 use raftbox_abi::note::Body;
 use raftbox_event::{Connection, Decision, Effect, Endpoint, Event, Input, Micros};
@@ -45,6 +45,7 @@ impl Marks {
         let (mark, word, tone) = marking(&seen.observed);
         let what = match seen.body() {
             Some(Body::Role { role, .. }) => role.word(),
+            _ if is_action_of_raftbox(seen.observed.event) => RAFTBOX,
             _ => word,
         };
         self.0.push(Mark { lane, moment: seen.moment(), mark, what, tone, weighty: priority == Priority::High });
