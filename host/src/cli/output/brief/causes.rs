@@ -53,15 +53,17 @@ pub(crate) fn message_above_account(failure: &Failure) -> String {
     }
 }
 
-/// Returns the message of a failure. It offers `syncs = false` only if the server has not synced later either. A server
-/// that syncs too late must wait for that sync, and the key would only hide its bug.
+/// Returns the message of a failure for a heading.
 pub(crate) fn message(failure: &Failure) -> String {
+    without_wrong_remedy(failure.to_string(), failure)
+}
+
+/// Removes the offer of `syncs = false` from a message if the server does sync, only too late. The key would hide that
+/// bug.
+pub(crate) fn without_wrong_remedy(message: String, failure: &Failure) -> String {
     let mut clues = failure.breach.iter().flat_map(|breach| &breach.clues);
-    if clues.any(|clue| matches!(clue, Clue::LateSync(..))) {
-        failure.to_string().replace(&Caveat::NoSync.to_string(), "")
-    } else {
-        failure.to_string()
-    }
+    let syncs_late = clues.any(|clue| matches!(clue, Clue::LateSync(..)));
+    if syncs_late { message.replace(&Caveat::NoSync.to_string(), "") } else { message }
 }
 
 /// Returns the heading of a cause in a search, with the command that repeats its example.
