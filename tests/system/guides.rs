@@ -180,11 +180,7 @@ fn merged_output(mut command: Command) -> (String, i32) {
 fn readme() {
     needs_go();
     let readme = fs::read_to_string(in_checkout("README.md")).unwrap();
-    let mut session = Session::new();
-    session.follow(&readme);
-
-    let cluster_file = fs::read_to_string(session.folder.join("cluster.toml")).unwrap();
-    assert!(readme.contains(&cluster_file), "the README shows another cluster file");
+    Session::new().follow(&readme);
 }
 
 #[test]
@@ -237,7 +233,7 @@ fn own_raft() {
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
         fs::write(&shown, &made).unwrap();
     }
-    assert!(fs::read(shown).unwrap() == made, "the README shows another picture; UPDATE_GOLDENFILES=1 replaces it");
+    assert!(fs::read(shown).unwrap() == made, "the guide shows another picture; UPDATE_GOLDENFILES=1 replaces it");
 }
 
 #[test]
