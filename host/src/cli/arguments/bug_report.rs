@@ -17,7 +17,7 @@ pub(crate) struct BugReport {
     #[arg(long, value_name = "PIXELS", default_value_t = PICTURE_WIDTH, requires = "report", help_heading = "Files to write")]
     #[arg(value_parser = clap::value_parser!(u16).range(320..=4_000))]
     pub(crate) width: u16,
-    /// Leave your source code out of the report and the page; the names of functions and files stay
+    /// Leave your source code out of the report and the HTML file; the names of functions and files stay
     #[arg(long, help_heading = "Files to write")]
     pub(crate) no_source: bool,
 }

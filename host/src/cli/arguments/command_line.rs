@@ -66,14 +66,14 @@ pub(crate) enum Command {
     Conformance(conformance::Args),
     /// Check whether histories of a key/value store are linearizable
     Check(check::Args),
-    /// Serve the page, to watch runs in a browser
+    /// Serve the web app, to watch runs in a browser
     #[command(after_help = format!("{}\n\n{EXIT_CODES}", serve::EXAMPLES))]
     Serve(serve::Args),
     /// Explain a Raft situation with a real run
     Lesson(lesson::Args),
     /// Check Rafts in JavaScript against the stages of the workshop
     Workshop(workshop::Args),
-    /// Write the page for a static web host, with your own lessons
+    /// Write the web app for a static web host, with your own lessons
     Site(site::Args),
     /// List or print the built-in scenarios, or their guide
     #[command(after_help = format!("{}\n\n{EXIT_CODES}", scenarios::EXAMPLES))]

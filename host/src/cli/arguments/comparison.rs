@@ -14,7 +14,7 @@ pub(crate) struct Comparison {
 
 #[derive(clap::Args, Clone, Debug)]
 pub(crate) struct ComparisonFlag {
-    /// Measure the same seeds with each of these values of a setting as in --set, of nodes, or of variant: nodes=3,5,7
+    /// Measure the same seeds once for each value, such as nodes=3,5,7. NAME is nodes, variant, or a name as in --set
     #[arg(long, value_name = "NAME=A,B", value_parser = str::parse::<Comparison>, help_heading = "Run options")]
     #[arg(conflicts_with_all = ["shrink", "out", "history", "html", "perfetto", "report", "pack", "budget", "fail_fast"])]
     pub(crate) compare: Option<Comparison>,

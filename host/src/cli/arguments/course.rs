@@ -17,7 +17,7 @@ pub(crate) struct Course {
     /// Keep only the steps of --faults with these numbers, as --shrink prints them
     #[arg(long, value_name = "N,N", value_delimiter = ',', requires = "faults")]
     pub(crate) steps: Option<Vec<usize>>,
-    /// Write the cluster of the first failure as one page, without the sources
+    /// Write the cluster of the first failure as one HTML file, without the sources
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, conflicts_with = "pack", help_heading = "Files to write")]
     pub(crate) html: Option<PathBuf>,
     #[command(flatten)]

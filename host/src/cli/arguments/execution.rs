@@ -18,10 +18,11 @@ pub(crate) struct Execution {
     /// Start no more seeds after this much real time, not counting builds: 90s, 10m
     #[arg(long, value_name = "DURATION", value_parser = parse_quantity::<Span>, help_heading = "Execution")]
     pub(crate) budget: Option<Span>,
-    /// Run every N-th seed, starting with the I-th [default: from Slurm, Kubernetes or AWS Batch; otherwise all seeds]
+    /// Run one of N parts of the seeds: every N-th seed, starting with the I-th [default: from Slurm, Kubernetes or AWS
+    /// Batch; otherwise all seeds]
     #[arg(long, value_name = "I/N", value_parser = parse_shard, help_heading = "Execution")]
     pub(crate) shard: Option<(u64, u64)>,
-    /// Start no more seeds after a failure, but go on after an inconclusive seed; those that already run are finished
+    /// Stop after the first failure; seeds that already run are finished. An inconclusive seed does not stop the search
     #[arg(long, help_heading = "Execution")]
     pub(crate) fail_fast: bool,
     /// Run each seed twice, and fail if the events, the output or the memory differ
@@ -30,8 +31,8 @@ pub(crate) struct Execution {
 
     #[command(flatten)]
     pub(crate) reports: ReportOptions,
-    /// Save the result of each seed, one per line; run failed seeds first, and skip seeds that passed. {shard} becomes
-    /// the number of the shard
+    /// Save the result of each seed in this file. A later search with the same file runs failed seeds first, and skips
+    /// seeds that passed. {shard} becomes the number of the shard
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     pub(crate) ledger: Option<PathBuf>,
     /// Write the lines of your code that ran, and name the functions that never did. FILE.info is lcov, and FILE.out is

@@ -4,7 +4,7 @@
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
-    /// Command, property, fault, setting or term, such as hunt, commit-rule, swizzle or digest
+    /// Command, property, fault, move, setting or term, such as hunt, commit-rule, swizzle or digest
     #[arg(value_name = "WORD")]
     pub(crate) words: Vec<String>,
 }

@@ -36,7 +36,7 @@ Your tests (docs/uses/flaky-tests.md):
   raftbox cargo test --seeds 0..1000   the same for Rust, with threads or tokio
 The Raft lab of a course (docs/learn/lab.md):
   raftbox go test                      run its tests, and show the wrong step
-The page (docs/learn/browser.md):
+The web app (docs/learn/browser.md):
   raftbox serve                        watch and break a cluster in the browser
   raftbox lesson figure-8              print a lesson in the terminal";
 

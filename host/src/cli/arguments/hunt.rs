@@ -24,7 +24,7 @@ Examples:
   raftbox hunt chaos --guest my-node.wasm --shrink
       reduce a failure to a small scenario
   raftbox hunt chaos --guest my-node.wasm --html a.html --fail-fast
-      stop at the first failure, and save it as a page
+      stop at the first failure, and save it as an HTML file
   raftbox hunt chaos --guest my-node.wasm --twice
       check whether your node is deterministic
   raftbox hunt chaos --compare nodes=3,5,7 --plot outages.svg

@@ -37,7 +37,7 @@ pub(crate) struct OutputPaths {
     /// JSON lines for programs
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     pub(crate) history: Option<PathBuf>,
-    /// Write the run and the page as one HTML file, which works in any browser without a network
+    /// Write the run and the web app as one HTML file, which works in any browser without a network
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     pub(crate) html: Option<PathBuf>,
     /// Write the run as a trace for Perfetto

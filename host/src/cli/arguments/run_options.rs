@@ -14,17 +14,17 @@ pub(crate) struct RunOptions {
     /// Number of nodes, 1 to 9 [default: from the scenario]
     #[arg(long, value_name = "N", value_parser = parse_whole_number, allow_negative_numbers = true, help_heading = "Run options")]
     pub(crate) nodes: Option<u32>,
-    /// Profile with the defaults for all values that the scenario does not set, such as calm, lossy or chaos
+    /// Take the values that the scenario does not set from this profile, such as calm, lossy or chaos
     #[arg(long, value_name = "NAME", help_heading = "Run options")]
     pub(crate) profile: Option<String>,
     /// Virtual time in which faults happen and clients send requests: 500ms, 20s, 5m
     #[arg(long = "for", value_name = "DURATION", value_parser = parse_quantity::<Span>, help_heading = "Run options")]
     pub(crate) duration: Option<Span>,
-    /// Setting such as election_min=300ms, for each node whose version does not set it; the value of {NAME} in a
-    /// cluster file; or a key such as network.loss=1/100; can be repeated
+    /// Change one value; can be repeated. NAME is a key such as network.loss, a placeholder {NAME} of a cluster file,
+    /// or a setting of nodes such as election_min. A version that has the setting keeps its own value
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_setting, help_heading = "Run options")]
     pub(crate) set: Vec<(String, String)>,
-    /// Random faults that do not happen, such as replace,rot; the others stay the same, except in bursts
+    /// Switch these random faults off, such as replace,rot. The other faults stay the same, except in bursts
     #[arg(long, value_name = "KINDS", value_delimiter = ',', help_heading = "Run options")]
     pub(crate) without: Vec<String>,
     /// Your own Raft node: a script (.js), a WebAssembly module, or the folder of its crate, which raftbox builds

@@ -25,8 +25,8 @@ pub(crate) struct SearchFlags {
     #[command(flatten)]
     pub(crate) comparison: ComparisonFlag,
 
-    /// Continue runs of servers that break a rule of Raft with aimed faults, and write the first one with a wrong
-    /// answer to this file
+    /// Look for visible harm. If servers break a rule of Raft, raftbox continues the run with aimed faults. It writes
+    /// the first run in which a client gets a wrong answer to this file
     #[arg(long, value_name = "TOML", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     pub(crate) harm: Option<PathBuf>,
     #[command(flatten)]

@@ -9,18 +9,18 @@ use std::path::PathBuf;
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   raftbox serve
-      serve the page at http://127.0.0.1:8000/
+      serve the web app at http://127.0.0.1:8000/
   raftbox run chaos --seed 7 --out 7.run
   raftbox serve 7.run
-      open that run in the page
+      open that run in the web app
   raftbox serve cluster.toml
-      run a cluster of your own programs in the page
+      run a cluster of your own programs in the web app
   raftbox serve --port 0
       use any free port";
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct Args {
-    /// Run file to open in the page, or a scenario, a lesson, a cluster file or a pack to run there
+    /// Run file to open in the web app, or a scenario, a lesson, a cluster file or a pack to run there
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) run: Option<PathBuf>,
     /// Port on this machine; 0 selects a free port

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 const EXAMPLES: &str = "\
 Examples:
   raftbox site public
-      write the page into the folder public
+      write the web app into the folder public
   raftbox site public my.toml my-raft
       add your own lesson, and your own node
   raftbox site public course
