@@ -49,14 +49,14 @@ pub use interrupts::{Signal, interrupt, signal};
 pub use {crate::environment::Environment as Surroundings, crate::site::page_data, commands::cargo::wrap_rustc};
 
 use crate::Error;
-use arguments::command_line::Cli;
-use arguments::{cargo, go};
+use arguments::command_line::{Cli, Command};
+use arguments::{cargo, collisions, go, tool_flags};
 use clap::CommandFactory as _;
 use commands::cache;
 use output::deferred::DeferredErrors;
 use output::paint;
 use std::ffi::OsString;
-use std::io::Write;
+use std::io::{self, Write};
 use words::Words;
 
 /// Prints an error, and returns its exit code.
@@ -77,7 +77,7 @@ fn report_error(error: &Error, err: &mut dyn Write) -> u8 {
     }
 }
 
-/// Returns the definition of each command, from which a test generates the tables of docs/reference/commands.md.
+/// Returns the definition of each command, from which a test generates the pages in docs/reference/commands.
 #[doc(hidden)]
 #[must_use]
 pub fn definitions() -> Vec<clap::Command> {
@@ -88,6 +88,25 @@ pub fn definitions() -> Vec<clap::Command> {
         _ => command.clone(),
     };
     Cli::command().get_subcommands().map(complete).collect()
+}
+
+/// Parses a command line without running it, for a test of the manual. The first word is the name of the command.
+///
+/// Returns the words that the command would pass to Go or cargo, or else the message of the parser.
+#[doc(hidden)]
+pub fn parse_only(words: &[String]) -> Result<Vec<String>, String> {
+    fn tool_words<T: clap::Parser>(words: &[String]) -> Result<Vec<String>, String> {
+        let parsed = tool_flags::parse::<T>(words, &mut io::sink()).map_err(|error| error.to_string())?;
+        Ok(parsed.map(|(_, tool_words)| tool_words).unwrap_or_default())
+    }
+
+    match collisions::parse::<Cli>(words) {
+        Ok(Cli { command: Some(Command::Go(args)), .. }) => tool_words::<go::Test>(&args.words),
+        Ok(Cli { command: Some(Command::Cargo(args)), .. }) => tool_words::<cargo::Test>(&args.words),
+        // `clap` returns the help as an error too.
+        Err(error) if error.use_stderr() => Err(error.to_string()),
+        _ => Ok(Vec::new()),
+    }
 }
 
 /// Runs the command with these arguments, and returns its exit code. The first argument is the name of the command.

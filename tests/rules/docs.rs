@@ -1,6 +1,9 @@
-//! Tests the Markdown manual in `docs`: it lists each setting of the built-in Raft node, its links and paths exist, and
-//! its index lists each page.
+//! Tests the Markdown manual in `docs`: it lists each setting of the built-in Raft node, its links and paths exist, its
+//! index lists each page, and the cells of its tables are short.
 
+use crate::generated::{BEGIN, END, page_with};
+use crate::keys::keys;
+use crate::reference::{CELL_WORDS_MAX, fits_a_cell};
 use raftbox_mutants::here as root;
 use std::collections::BTreeSet;
 use std::fs;
@@ -30,20 +33,9 @@ fn sections(text: &str) -> Vec<Section<'_>> {
     sections
 }
 
-fn first_cell(row: &str) -> &str {
-    row.split('|').nth(1).unwrap_or_default().trim()
-}
-
-/// The words in backticks.
-fn names(text: &str) -> impl Iterator<Item = String> {
-    text.split('`').skip(1).step_by(2).map(str::to_owned)
-}
-
-/// The names in the first column of all tables of a text, and at the start of the entries of its generated lists.
-fn rows(text: &str) -> BTreeSet<String> {
-    let cells = text.lines().filter(|line| line.starts_with('|')).map(first_cell);
-    let entries = text.lines().filter_map(|line| line.strip_prefix("- **")?.split("**").next());
-    cells.chain(entries).flat_map(names).collect()
+/// Returns the lines of a text that are neither headings nor in a block of code.
+pub(crate) fn prose(text: &str) -> Vec<&str> {
+    sections(text).into_iter().flat_map(|section| section.lines).collect()
 }
 
 #[test]
@@ -54,16 +46,17 @@ fn every_setting_of_a_node_is_in_the_manual() {
     assert!(settings.len() >= 20, "{settings:?}");
     // A node gets `arena` as a setting, but a file has it at its top level.
     settings.remove("arena");
-    let page = read("docs/reference/scenario-file.md");
-    let (_, section) = page.split_once("\n## Settings of the built-in node\n").unwrap();
-    let rows = rows(section.split("\n## ").next().unwrap());
-    let (missing, unknown) = (Vec::from_iter(settings.difference(&rows)), Vec::from_iter(rows.difference(&settings)));
-    assert!(missing.is_empty(), "docs/reference/scenario-file.md lacks rows for the settings {missing:?}");
-    assert!(unknown.is_empty(), "docs/reference/scenario-file.md has rows for {unknown:?}, which no node knows");
+
+    let page = page_with("keys node");
+    let rows = BTreeSet::from_iter(keys("node").into_iter().map(|key| key.name));
+    let missing = Vec::from_iter(settings.difference(&rows));
+    let unknown = Vec::from_iter(rows.difference(&settings));
+    assert!(missing.is_empty(), "{page} lacks rows for the settings {missing:?}");
+    assert!(unknown.is_empty(), "{page} has rows for {unknown:?}, which no node knows");
 }
 
 /// The pages of the manual, as paths from the root.
-fn docs() -> Vec<String> {
+pub(crate) fn docs() -> Vec<String> {
     let mut pages = Vec::new();
     let mut folders = vec!["docs".to_owned()];
     while let Some(folder) = folders.pop() {
@@ -175,4 +168,40 @@ fn every_path_in_the_architecture_exists() {
     let paths = paths.filter(|path| !path.starts_with("target/") && !path.contains("VERSION"));
     let gone: Vec<_> = paths.filter(|path| !exists(path)).collect();
     assert!(gone.is_empty(), "ARCHITECTURE.md or CONTRIBUTING.md names {gone:?}");
+}
+
+/// Returns the handwritten cells of a page's tables that are more than one short sentence.
+fn long_cells(page: &str) -> Vec<String> {
+    let mut found = Vec::new();
+    let mut is_generated = false;
+    for line in prose(page).into_iter().map(str::trim_start) {
+        is_generated = line.starts_with(BEGIN) || (is_generated && line != END);
+        if line.starts_with('|') && !is_generated {
+            // An escaped bar stays inside its cell.
+            let row = line.replace("\\|", "/");
+            found.extend(row.split('|').map(str::trim).filter(|cell| !fits_a_cell(cell)).map(str::to_owned));
+        }
+    }
+    found
+}
+
+#[test]
+fn a_cell_of_a_table_has_at_most_one_short_sentence() {
+    let mut found = Vec::new();
+    for page in docs() {
+        found.extend(long_cells(&read(&page)).iter().map(|cell| format!("{page}: {cell}")));
+    }
+    assert!(
+        found.is_empty(),
+        "these cells have several sentences, or over {CELL_WORDS_MAX} words; use a list or a paragraph:\n{}",
+        found.join("\n")
+    );
+}
+
+#[test]
+fn a_long_cell_is_found() {
+    let full = "word ".repeat(CELL_WORDS_MAX - 1) + "`a. b \\| c`";
+    let page =
+        format!("| One. | {full} |\n| One. Two | x {full} |\n{BEGIN}a -->\n| Three. Four |\n{END}\n| Five? Six |");
+    assert_eq!(long_cells(&page), ["One. Two", &format!("x {}", full.replace("\\|", "/")), "Five? Six"]);
 }

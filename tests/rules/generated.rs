@@ -2,28 +2,40 @@
 //!
 //! A part stands between the lines `<!-- generated: KIND ARGUMENTS -->` and `<!-- end -->`.
 
-use crate::docs::{pages, read};
+use crate::docs::{docs, pages, read};
+use crate::reference::Reference;
 use raftbox_mutants::here as root;
 use std::fs;
 
 pub(crate) const BEGIN: &str = "<!-- generated: ";
-const END: &str = "<!-- end -->";
+pub(crate) const END: &str = "<!-- end -->";
 
 /// Generates the text of a part. `name` is the `KIND ARGUMENTS` of its marker, such as `keys network`.
-pub(crate) fn part(name: &str) -> String {
+fn part(name: &str) -> String {
+    match name.split_once(' ').unwrap_or((name, "")) {
+        ("scenarios", _) => crate::keys::scenarios(),
+        ("command", command) => crate::flags::command(command),
+        _ => reference(name).markdown(),
+    }
+}
+
+/// Returns the rows of a part that is a single reference.
+pub(crate) fn reference(name: &str) -> Reference {
     match name.split_once(' ').unwrap_or((name, "")) {
         ("keys", table) => crate::keys::reference(table),
         ("profiles", _) => crate::keys::profiles(),
-        ("scenarios", _) => crate::keys::scenarios(),
+        ("moves", "") => crate::tables::moves(),
         ("fields", place) => {
             // The arguments are source files and then the name of a struct. Files after the first have the structs that
             // it flattens.
             let (paths, name) = place.rsplit_once(' ').expect("a path and a struct");
             let fields = crate::source::fields(&String::from_iter(paths.split(' ').map(read)), name);
-            table(["field", "meaning"], fields.into_iter().map(|field| [format!("`{}`", field.name), field.doc]))
+            Reference::new(
+                ["field", "meaning"],
+                fields.into_iter().map(|field| [format!("`{}`", field.name), field.doc]),
+            )
         }
-        ("commands", "") => crate::flags::commands(),
-        ("flags", heading) => crate::flags::flags(heading),
+        ("commands", names) => crate::flags::commands(names),
         ("exit", "codes") => crate::flags::exit_codes(),
         ("json", "lines") => crate::flags::lines(),
         ("properties", "of guests") => crate::properties::of_guests(false),
@@ -40,19 +52,16 @@ pub(crate) fn part(name: &str) -> String {
     }
 }
 
-/// Returns a table in Markdown, without the columns that are empty. The last cell of a row is its description.
-pub(crate) fn table<const N: usize>(titles: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
-    let rows = Vec::from_iter(rows);
-    assert!(!rows.is_empty(), "a table of {titles:?} has no rows");
-    for row in &rows {
-        assert!(!row[N - 1].is_empty(), "{} needs a doc comment", row[0]);
-    }
-    let columns = Vec::from_iter((0..N).filter(|column| rows.iter().any(|row| !row[*column].is_empty())));
-    let line = |cells: &[String; N]| {
-        let cells = Vec::from_iter(columns.iter().map(|column| cells[*column].replace('|', "\\|")));
-        format!("| {} |\n", cells.join(" | ")).replace("|  |", "| |")
-    };
-    line(&titles.map(String::from)) + &"|---".repeat(columns.len()) + "|\n" + &String::from_iter(rows.iter().map(line))
+/// Returns the path of the first page of the manual that has a part.
+pub(crate) fn page_with(name: &str) -> String {
+    let marker = format!("{BEGIN}{name} -->");
+    let page = docs().into_iter().find(|page| read(page).contains(&marker));
+    page.unwrap_or_else(|| panic!("no page of the manual has the line {marker}"))
+}
+
+/// Whether a page has a name at the start of a row of a table, or of an entry of a list.
+pub(crate) fn has_entry(page: &str, name: &str) -> bool {
+    page.contains(&format!("\n| `{name}` |")) || page.contains(&format!("\n- **`{name}`**"))
 }
 
 /// Returns a page in which each part has its current text.
@@ -63,7 +72,7 @@ fn refreshed(page: &str, part: fn(&str) -> String) -> String {
     for piece in pieces {
         let (name, rest) = piece.split_once(" -->\n").expect("a marker ends its line");
         let (_, after) = rest.split_once(END).unwrap_or_else(|| panic!("the part \"{name}\" lacks {END}"));
-        // Without the empty lines, Markdown would take a marker for a part of the table.
+        // Without the empty lines, Markdown would take a marker for a part of the table or the list.
         text += &format!("{begin}{name} -->\n\n{}\n\n{END}{after}", part(name).trim_end());
     }
     text
@@ -95,6 +104,6 @@ fn only_the_text_between_the_markers_is_replaced() {
 #[test]
 fn the_command_prints_the_guide_without_its_markers() {
     let (guide, code) = raftbox_test_support::command::command(&["scenarios", "--guide"]);
-    assert!(code == 0 && guide.contains("\n| `latency` |") && !guide.contains("<!--"), "{guide}");
+    assert!(code == 0 && has_entry(&guide, "latency") && !guide.contains("<!--"), "{guide}");
     assert!(!guide.contains("]("), "a terminal shows only the text of a link:\n{guide}");
 }

@@ -5,8 +5,9 @@
 //! is in the part `keys TABLE for GROUP` instead. The default is that of [`Scenario::default`], unless the comment ends
 //! with `Default: VALUE.`
 
-use crate::docs::read;
-use crate::generated::{BEGIN, table};
+use crate::docs::{docs, read};
+use crate::generated::BEGIN;
+use crate::reference::Reference;
 use crate::source::{Member, fields, members};
 use raftbox_scenario::teaching::Lesson;
 use raftbox_scenario::{LIBRARY, PROFILES, Scenario, variants};
@@ -126,14 +127,17 @@ fn default_of(table: &str, key: &Member) -> String {
 }
 
 /// Returns the part `keys TABLE`, or `keys TABLE for GROUP`.
-pub(crate) fn reference(part: &str) -> String {
+pub(crate) fn reference(part: &str) -> Reference {
     let (name, keys) = select(part);
     match name {
-        "verbs" => table(["do", "needs", "can have", "meaning"], keys.iter().map(verb_row)),
-        "faults" if name != part => table(["kind", "fields", "meaning"], keys.iter().map(fault_row)),
+        "verbs" => Reference::new(["do", "needs", "can have", "meaning"], keys.iter().map(verb_row)),
+        "faults" if name != part => Reference::new(["kind", "fields", "meaning"], keys.iter().map(fault_row)),
         _ => {
             let is_value = ["workloads", "replacements", "quantities", "relations"].contains(&name);
-            table([if is_value { "form" } else { "key" }, "default", "meaning"], keys.iter().map(|key| row(name, key)))
+            Reference::new(
+                [if is_value { "form" } else { "key" }, "default", "meaning"],
+                keys.iter().map(|key| row(name, key)),
+            )
         }
     }
 }
@@ -159,9 +163,9 @@ fn verb_row(verb: &Member) -> [String; 4] {
 }
 
 /// Returns the part `profiles`, from the comments at the start of their files.
-pub(crate) fn profiles() -> String {
+pub(crate) fn profiles() -> Reference {
     let about = |text: &str| Vec::from_iter(text.lines().map_while(|line| line.strip_prefix("# "))).join(" ");
-    table(["profile", "meaning"], PROFILES.iter().map(|(name, text)| [format!("`{name}`"), about(text)]))
+    Reference::new(["profile", "meaning"], PROFILES.iter().map(|(name, text)| [format!("`{name}`"), about(text)]))
 }
 
 /// Returns the part `scenarios`: the names of the built-in ones. A comment in their list is a heading.
@@ -218,8 +222,11 @@ fn parsed_tables(first_mistake: fn(Table) -> Option<String>) -> BTreeSet<Vec<Str
 fn assert_documented(parsed: &BTreeSet<Vec<String>>, count: usize, pages: &str) {
     assert!(parsed.len() >= count, "the search found only {parsed:?}");
     let mut rows = BTreeMap::<&str, Vec<String>>::new();
-    for rest in pages.split(&format!("{BEGIN}keys ")).skip(1) {
-        let (table, keys) = select(rest.split_once(" -->").unwrap().0);
+    let marker = format!("{BEGIN}keys ");
+    // Several pages can show the same part.
+    let parts = BTreeSet::from_iter(pages.split(&marker).skip(1).map(|rest| rest.split_once(" -->").unwrap().0));
+    for part in parts {
+        let (table, keys) = select(part);
         rows.entry(table).or_default().extend(keys.into_iter().map(|key| key.name));
     }
     rows.values_mut().for_each(|keys| keys.sort());
@@ -229,6 +236,11 @@ fn assert_documented(parsed: &BTreeSet<Vec<String>>, count: usize, pages: &str) 
             "the generated parts need exactly one row for each of {keys:?}"
         );
     }
+}
+
+/// Returns the text of all pages of the manual.
+fn manual() -> String {
+    docs().iter().map(|page| read(page)).collect()
 }
 
 pub(crate) fn scenario_tables() -> BTreeSet<Vec<String>> {
@@ -243,8 +255,7 @@ pub(crate) fn scenario_tables() -> BTreeSet<Vec<String>> {
 
 #[test]
 fn every_key_of_a_scenario_or_a_cluster_has_one_row() {
-    let pages = ["scenario-file", "faults", "cluster-file"].map(|page| read(&format!("docs/reference/{page}.md")));
-    assert_documented(&scenario_tables(), 15, &pages.concat());
+    assert_documented(&scenario_tables(), 15, &manual());
 }
 
 fn lesson_tables() -> BTreeSet<Vec<String>> {
@@ -256,11 +267,11 @@ fn lesson_tables() -> BTreeSet<Vec<String>> {
 
 #[test]
 fn every_key_of_a_lesson_has_one_row() {
-    assert_documented(&lesson_tables(), 4, &read("docs/reference/lesson-file.md"));
+    assert_documented(&lesson_tables(), 4, &manual());
 }
 
 #[test]
 #[should_panic(expected = r#"for each of ["name", "off", "on", "variant"]"#)]
 fn a_forgotten_table_is_reported() {
-    assert_documented(&lesson_tables(), 4, &read("docs/reference/lesson-file.md").replace("generated: keys rule", ""));
+    assert_documented(&lesson_tables(), 4, &manual().replace("generated: keys rule", ""));
 }

@@ -3,6 +3,8 @@
 mod boundary;
 mod command_flow;
 mod docs;
+mod example_commands;
+mod example_files;
 mod exports;
 mod flags;
 mod generated;
@@ -11,6 +13,7 @@ mod keys;
 mod machine;
 mod outline;
 mod properties;
+mod reference;
 mod schema;
 mod source;
 mod tables;

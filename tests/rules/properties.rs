@@ -1,4 +1,4 @@
-//! Generates the tables of docs/reference/properties.md from comments in the source of the checkers.
+//! Generates the references of docs/reference/properties.md from comments in the source of the checkers.
 //!
 //! A *property* is a promise that each run must keep, such as `election-safety`. It applies to *guests*, the Raft nodes
 //! written for raftbox, or to *servers*, which are ordinary programs, or to both.
@@ -12,7 +12,8 @@
 //! - `- For servers: ...` replaces the first paragraph in that table.
 
 use crate::docs::read;
-use crate::generated::table;
+use crate::generated::{has_entry, page_with};
+use crate::reference::Reference;
 use crate::tidy::sources;
 use raftbox_check::assumptions::{ASSUMPTIONS, NUMBERS};
 use raftbox_check::duties::Duty;
@@ -75,58 +76,58 @@ fn names<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
 
 /// Returns a table of properties of guests: those that check each single step of a node if `step_rules`, or else all
 /// others.
-pub(crate) fn of_guests(step_rules: bool) -> String {
+pub(crate) fn of_guests(step_rules: bool) -> Reference {
     let all = described().into_iter().filter(|one| one.is_of_guests && is_step_rule(&one.name) == step_rules);
     let rows = all.map(|one| [names([&*one.name]), one.item("Inconclusive without").unwrap_or_default(), one.rule()]);
-    table(["property", "inconclusive without", "what must hold"], rows)
+    Reference::new(["property", "inconclusive without", "what must hold"], rows)
 }
 
-pub(crate) fn of_servers() -> String {
+pub(crate) fn of_servers() -> Reference {
     let rows = described().into_iter().filter_map(|one| {
         Some([names([&*one.name]), one.item("Servers need")?, one.item("For servers").unwrap_or_else(|| one.rule())])
     });
-    table(["property", "needs", "what must hold"], rows)
+    Reference::new(["property", "needs", "what must hold"], rows)
 }
 
 /// Returns the table of the properties that need each kind of note. A note is a guest's report of its own state.
-pub(crate) fn notes() -> String {
+pub(crate) fn notes() -> Reference {
     let judged = Checkers::new(3, 1).verdicts().into_iter().map(|(name, _)| name);
     let without = judged.filter(|name| NEEDS.iter().all(|need| !need.properties.contains(name)));
     let rows = NEEDS.map(|need| [names([need.note]), names(need.properties.iter().copied())]);
-    table(["notes, in this order", "properties"], [["none".into(), names(without)]].into_iter().chain(rows))
+    Reference::new(["notes, in this order", "properties"], [["none".into(), names(without)]].into_iter().chain(rows))
 }
 
 /// Returns the table of the duties: steps that a node should take, such as a reply. Each must have a lesson.
-pub(crate) fn duties() -> String {
+pub(crate) fn duties() -> Reference {
     for duty in Duty::ALL {
         assert!(!read(&format!("host/scenarios/lessons/{}.toml", duty.lesson())).is_empty());
     }
-    table(["duty", "rule"], Duty::ALL.iter().map(|duty| [names([duty.name()]), format!("{}.", duty.rule())]))
+    Reference::new(["duty", "rule"], Duty::ALL.iter().map(|duty| [names([duty.name()]), format!("{}.", duty.rule())]))
 }
 
-pub(crate) fn workshop_rules() -> String {
-    table(["rule", "demand"], Rule::ALL.map(|rule| [names([rule.name()]), format!("{}.", rule.text())]))
+pub(crate) fn workshop_rules() -> Reference {
+    Reference::new(["rule", "demand"], Rule::ALL.map(|rule| [names([rule.name()]), format!("{}.", rule.text())]))
 }
 
-pub(crate) fn assumptions() -> String {
+pub(crate) fn assumptions() -> Reference {
     let rows = ASSUMPTIONS.into_iter().chain([NUMBERS]).map(|one| {
         let [steps, faults, properties] = [one.steps, one.faults, one.properties].map(|all| names(all.iter().copied()));
         let properties = if one.properties == NUMBERS.properties { "almost all".into() } else { properties };
         [one.needs.into(), steps, faults, properties, if one.counts { "violated" } else { "inconclusive" }.into()]
     });
-    table(["assumption", "steps that can break it", "random faults", "properties", "result"], rows)
+    Reference::new(["assumption", "steps that can break it", "random faults", "properties", "result"], rows)
 }
 
 #[test]
 fn every_property_has_a_row() {
-    let pages = read("docs/reference/properties.md") + &read("docs/learn/lab.md");
+    let pages = read("docs/reference/properties.md") + &read(&page_with("lab-rules"));
     let others = [
         raftbox_check::programs::LOG_RULES,
         raftbox_scenario::judgement::EXPECTATION,
         raftbox_tools::hunt::DETERMINISM,
     ];
     let all = CLAIMS.into_iter().flatten().map(|(name, _)| *name).chain(others);
-    let missing = Vec::from_iter(all.filter(|name| !pages.contains(&format!("\n| `{name}` |"))));
+    let missing = Vec::from_iter(all.filter(|name| !has_entry(&pages, name)));
     assert!(
         missing.is_empty(),
         "the manual lacks {missing:?}; the header of this file says how to describe a property"

@@ -85,7 +85,7 @@ fn table(keys: &[Member], value_of: impl Fn(&Member) -> Value) -> Value {
     json!({ "type": "object", "additionalProperties": false, "properties": properties })
 }
 
-fn typed_table(keys: &[Member]) -> Value {
+pub(crate) fn typed_table(keys: &[Member]) -> Value {
     table(keys, |key| schema_of(key.type_name()))
 }
 
@@ -114,7 +114,7 @@ fn step() -> Value {
     step
 }
 
-fn schema() -> Value {
+pub(crate) fn schema() -> Value {
     let mut schema = typed_table(&keys("scenario"));
     schema["$schema"] = "http://json-schema.org/draft-07/schema#".into();
     schema["title"] = "A scenario or a cluster file of raftbox".into();

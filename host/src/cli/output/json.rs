@@ -1,4 +1,4 @@
-//! The JSON of runs and searches. The comments on the fields become the tables of docs/reference/commands.md.
+//! The JSON of runs and searches. The comments on the fields become the reference in docs/reference/json.md.
 //!
 //! The command prints each object through a [`Value`], which sorts the keys.
 //!
