@@ -96,7 +96,7 @@ pub struct Operator {
     /// Default: that of `[client]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
-    /// For each request, the text of an error which means that the change has already happened:
+    /// The text, for each request, of an error which means that the change has already happened:
     /// `already.remove = "no such member"`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub already: BTreeMap<String, String>,
