@@ -58,7 +58,7 @@ const LANGUAGES: [Language; 10] = [
         family: Family::Rust,
         comment: "//",
         keywords: "as async await break const continue crate dyn else enum extern fn for if impl in let loop match mod \
-                   move mut pub ref return self Self static struct super trait type unsafe use where while",
+                   move mut pub ref return self Self static struct super trait type use where while",
     },
     Language {
         names: &["js", "javascript"],
