@@ -22,10 +22,16 @@ use raftbox_scenario::step::Survive;
 pub(super) enum Recipe {
     /// The leader commits with the help of only `partners` followers. They are taken from the list of followers, from
     /// position `first` on. Then the leader loses its unsynced data if `leader_forgets`, and otherwise they do.
+    ///
+    /// This harms a Raft that counts its majority wrongly, or that acknowledges or counts an entry before its sync.
     LostCommit { partners: usize, first: usize, leader_forgets: bool },
     /// A leader commits entries of an earlier term, and another one overwrites them.
+    ///
+    /// This harms a Raft that commits such entries by counting their copies, if its messages carry few entries.
     Figure8,
     /// The voters of a new leader lose their votes, and follow the old leader again.
+    ///
+    /// This harms a Raft that votes before its sync.
     LostVotes,
 }
 
