@@ -55,7 +55,7 @@ pub(crate) fn find_or_build_page(environment: &Environment, out: &mut dyn Write)
 
     // A page in the checkout is used as it is, even if its sources have changed since its build.
     let Some(checkout) = &environment.checkout else {
-        return Err(wrong(format!("this raftbox was installed without the page; {INSTALL_ADVICE}")));
+        return Err(wrong(format!("this raftbox was installed without the web app; {INSTALL_ADVICE}")));
     };
     if !is_page_built(checkout) {
         build_page(checkout, out)?;
@@ -85,20 +85,20 @@ fn is_page_built(checkout: &Path) -> bool {
 fn build_page(checkout: &Path, out: &mut dyn Write) -> Result<(), Error> {
     writeln!(
         out,
-        "The page is not built yet. raftbox runs `cargo web --quick` now, which takes some minutes the first time."
+        "The web app is not built yet. raftbox runs `cargo web --quick` now, which takes some minutes the first time."
     )?;
     out.flush()?;
 
     match Command::new("cargo").args(["web", "--quick"]).current_dir(checkout).status() {
         Ok(status) if status.success() && is_page_built(checkout) => Ok(()),
-        Ok(_) => Err(wrong("`cargo web` failed to build the page; see its output above")),
-        Err(error) => Err(wrong(format!("the page is not built, and `cargo web` does not start: {error}"))),
+        Ok(_) => Err(wrong("`cargo web` failed to build the web app; see its output above")),
+        Err(error) => Err(wrong(format!("the web app is not built, and `cargo web` does not start: {error}"))),
     }
 }
 
 /// Returns the error for a page that lacks a file or a field that this raftbox needs.
 pub(crate) fn outdated_page_error() -> Error {
-    wrong("an older raftbox built the page; run `cargo web` to build it again")
+    wrong("an older raftbox built the web app; run `cargo web` to build it again")
 }
 
 /// Returns the contents of the page's files by their relative paths, such as `guests/a.wasm`.
@@ -107,7 +107,7 @@ pub(crate) fn outdated_page_error() -> Error {
 pub(crate) fn read_page_files(folder: &Path, skipped_prefixes: &[&str]) -> Result<BTreeMap<String, Vec<u8>>, Error> {
     let mut files = BTreeMap::new();
     read_recursively(folder, "", skipped_prefixes, &mut files)
-        .map_err(|error| wrong(format!("cannot read the page in {}: {error}", folder.display())))?;
+        .map_err(|error| wrong(format!("cannot read the web app in {}: {error}", folder.display())))?;
     Ok(files)
 }
 

@@ -16,7 +16,11 @@ pub(crate) fn facts() -> Reference {
     let variants = members(&read("host/observe/src/facts.rs"), "pub enum Change<'a> {");
     let rows = variants.iter().map(|variant| {
         let (line, when) = variant.doc.split_once(": ").expect("the doc comment of a fact begins with its line");
-        [line.to_owned(), format!("Print it {when}")]
+        let advice = match when.strip_prefix("never. ") {
+            Some(reason) => format!("Do not print it. {reason}"),
+            None => format!("Print it {when}"),
+        };
+        [line.to_owned(), advice]
     });
     Reference::new(["kind and keys", "when to print it"], rows)
 }

@@ -37,7 +37,7 @@ pub(super) fn unpack_embedded_site(environment: &Environment) -> Result<Option<U
     let folder = cache_folder.join(format!("site-{:016x}", xxhash_rust::xxh3::xxh3_64(archive_bytes)));
     if !folder.exists() {
         unpack_atomically(archive_bytes, &cache_folder, &folder).map_err(|error| {
-            wrong(format!("cannot unpack the page and the broken nodes into {}: {error:#}", cache_folder.display()))
+            wrong(format!("cannot unpack the web app and the broken nodes into {}: {error:#}", cache_folder.display()))
         })?;
     }
     cache::mark_used(&folder);
