@@ -29,7 +29,7 @@ mod set;
 mod unused;
 
 pub(crate) use read::merge_tables;
-pub use read::strip;
+pub use read::{has_all_required_fields, strip};
 pub use unused::SHRUNK_MARK;
 
 use crate::expectation::Expect;

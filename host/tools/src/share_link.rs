@@ -34,8 +34,8 @@ use raftbox_event::trace::Digest;
 use raftbox_scenario::compat::kept_releases::{self, RELEASES, Release};
 use raftbox_scenario::compat::stored::{Header, Plan, Scenario, Step, load_steps};
 use raftbox_scenario::step::encode::{Pack as _, Reader};
-use raftbox_scenario::strip;
 use raftbox_scenario::{Library, Mistake, WrongKey, parted, step};
+use raftbox_scenario::{has_all_required_fields, strip};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The version of the format that raftbox writes, which is the first byte of a link. It also reads older versions.
@@ -451,6 +451,12 @@ fn difference(library: Library<'_>, scenario: &Scenario) -> Option<String> {
     let mut table = toml::Table::try_from(&without_steps).ok()?;
     strip(&mut table, &toml::Table::try_from(&base).ok()?);
     table.insert("profile".into(), scenario.profile.clone().into());
+
+    // A link in the format of an earlier release must also open in that release.
+    if !has_all_required_fields(&table) {
+        return None;
+    }
+
     let text = toml::to_string(&table).ok()?;
     (library.read("link", &text, None, None) == Ok(without_steps.load())).then_some(text)
 }

@@ -39,6 +39,16 @@ pub fn strip(table: &mut toml::Table, base: &toml::Table) {
     });
 }
 
+/// Whether the keys of a scenario can be read without taking a required field of a fault from its profile. Releases up
+/// to 0.1.6 read only such keys.
+#[doc(hidden)]
+#[must_use]
+pub fn has_all_required_fields(keys: &toml::Table) -> bool {
+    let mut without_switches = keys.clone();
+    switches::remove(&mut without_switches);
+    Scenario::from_table(without_switches, &toml::Table::new()).is_ok()
+}
+
 impl Scenario {
     /// Reads a scenario, and fills in the defaults of its profile, or of the given one. Mistakes are reported with the
     /// name `file`.
