@@ -139,6 +139,19 @@ fn a_failure_that_other_seeds_hardly_repeat_gets_no_file() {
 }
 
 #[test]
+fn keep_takes_a_chosen_seed_only_if_that_fails() {
+    let project = Project::new();
+    let found = project.run("test @", 1);
+    let seed = found.split("--seeds ").skip(1).find_map(|rest| rest.split_whitespace().next()?.parse::<u64>().ok());
+    let seed = seed.unwrap_or_else(|| panic!("{found}"));
+    let kept = project.run(&format!("keep --seed {seed}"), 0);
+    assert!(kept.contains("keeping programs-end-well") && kept.contains(&format!("--seeds {seed}\n")), "{kept}");
+
+    project.fix_server();
+    assert!(project.run("keep --seed 1", 2).contains("has no violation or failed test to keep"));
+}
+
+#[test]
 fn keep_replaces_no_file() {
     let project = Project::with_kept_failure();
     assert!(project.run("keep", 0).contains("programs-end-well-2.toml"));

@@ -109,6 +109,8 @@ fn a_compose_file_gives_a_cluster_that_lacks_only_its_requests() {
     let text = cluster_file(&project);
     assert!(code == 0 && report.contains("✓ S1: listening on port 8080"), "{report}\n{text}");
     assert!(report.contains("✗ write: none of") && report.contains("no such route"), "{report}");
+    let todo_line = text.lines().position(|line| line.contains("TODO: Write the requests")).unwrap() + 1;
+    assert!(report.contains(&format!("at the TODO in cluster.toml:{todo_line}\n")), "{report}");
 
     for line in ["hosts = \"node{node}\"", "args = [\"-name=node{node}\"]", "start = \"100ms\"", "restart = \"1s\""] {
         assert!(text.lines().any(|written| written == line), "{line}\n{text}");

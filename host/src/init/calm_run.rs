@@ -63,7 +63,7 @@ pub(crate) struct Results {
     pub(crate) values: u64,
     pub(crate) failures: u64,
     /// How often the client has reported each error.
-    errors: BTreeMap<String, u64>,
+    pub(crate) errors: BTreeMap<String, u64>,
 }
 
 impl Results {

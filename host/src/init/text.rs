@@ -35,6 +35,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 const MARK: &str = "# TODO: ";
+const REQUESTS_QUESTION: &str = "Write the requests that read and write a key: the method, the path and the body.";
 /// A longer list gets a line for each item.
 const LINE_WIDTH: usize = 100;
 /// The number of servers without a compose file.
@@ -239,12 +240,24 @@ impl ClusterText {
         self.add("protocol = \"http\"     # or \"redis\" or \"etcd\"; gRPC and other APIs need an \"adapter\"");
         self.add_port(ports);
         self.ask(&Question::with_example(
-            "Write the requests that read and write a key: the method, the path and the body.",
+            REQUESTS_QUESTION,
             "read = \"GET /kv/{key}\"\nwrite = 'PUT /kv/{key} {\"value\": \"{value}\"}'",
         ));
         self.comment("If a read returns JSON, name the field with the value:");
         self.comment("answer = \"value\"");
     }
+}
+
+/// Returns the number of the line that asks for the requests, if the HTTP client of a cluster file still has none.
+pub(crate) fn line_of_missing_requests(text: &str) -> Option<usize> {
+    let file = text.parse::<toml::Table>().ok()?;
+    let client = file.get("client")?.as_table()?;
+    let has_requests = ["read", "write", "adapter"].iter().any(|key| client.contains_key(*key));
+    if has_requests || client.get("protocol")?.as_str() != Some("http") {
+        return None;
+    }
+    let index = text.lines().position(|line| line.strip_prefix(MARK) == Some(REQUESTS_QUESTION))?;
+    Some(index + 1)
 }
 
 /// Whether a launch has all that it would inherit from another one.

@@ -19,6 +19,9 @@ Exit codes:
 #[derive(clap::Args, Debug)]
 #[command(after_help = DETAILS)]
 pub(crate) struct Args {
+    /// Keep the failure of this seed of the same search [default: the seed of the last failure]
+    #[arg(long, value_name = "N", help_heading = "Execution")]
+    pub(crate) seed: Option<u64>,
     /// Most runs to look for a reliable file; its measurement can take as many again [default: 300 for servers,
     /// otherwise 3000]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(10..=1_000_000), help_heading = "Execution")]

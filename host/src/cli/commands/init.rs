@@ -14,7 +14,8 @@ use crate::cluster::Recipe;
 use crate::environment::Environment;
 use crate::init::Draft;
 use crate::init::calm_run::CalmRun;
-use crate::init::text::ClusterText;
+use crate::init::packages::required_raft_library;
+use crate::init::text::{ClusterText, line_of_missing_requests};
 use crate::init::workflow::{self, Workflow};
 use crate::paths::folder_of;
 use raftbox_tools::error::wrong;
@@ -28,13 +29,20 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     let mut marked_lines = write_cluster_file(args, environment, out)?;
     if args.ci {
         marked_lines.extend(write_workflow(environment, out)?);
+        if let Some(library) = required_raft_library(Path::new(".")) {
+            init::print_known_failures(&library, environment, out)?;
+        }
     }
     out.flush()?;
 
     // After a failed build, the marked lines can name its cause.
     let result = CalmRun::of(CLUSTER_FILE, environment, out);
     let is_ready = match &result {
-        Ok(run) => calm_run::print(run, environment, out)?,
+        Ok(run) => {
+            let text = fs::read_to_string(CLUSTER_FILE).unwrap_or_default();
+            let requests_todo = line_of_missing_requests(&text).map(|line| format!("{CLUSTER_FILE}:{line}"));
+            calm_run::print(run, requests_todo.as_deref(), environment, out)?
+        }
         Err(_) => false,
     };
 

@@ -7,10 +7,12 @@
 //! |---|---|
 //! | `cluster` | keeps a violation of servers or guests |
 //! | `test` | keeps a failure of a Go or Rust test |
+//! | `other_seed` | finds the failure that `--seed` names |
 //! | `draft` | the types that both share |
 
 mod cluster;
 mod draft;
+mod other_seed;
 mod test;
 
 use crate::Error;
@@ -38,17 +40,20 @@ pub(crate) fn run(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let failure = &last_failure::recall(environment)?;
+    let mut failure = last_failure::recall(environment)?;
     if let Some(file) = &args.out {
         check_out(file)?;
     }
     if let Some(file) = &failure.kept_file {
         return Err(wrong(format!("the last failure is one of the kept file {file}, so it is kept already")));
     }
+    if let Some(seed) = args.seed {
+        failure = other_seed::failure_of(seed, &failure, environment)?;
+    }
     writeln!(out, "keeping {}: {}", printable(&failure.property), failure.command)?;
     out.flush()?;
 
-    let keeping = Keeping { args, failure, environment };
+    let keeping = Keeping { args, failure: &failure, environment };
     let ending = match failure.kind {
         FailureKind::Test | FailureKind::Lab => test::draft(&keeping, err)?,
         FailureKind::Violation | FailureKind::Unexplained => cluster::draft(&keeping, err)?,

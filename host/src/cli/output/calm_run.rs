@@ -36,9 +36,23 @@ pub(crate) enum State {
 type Finding = (State, String);
 
 /// Prints the findings of a run, and returns whether none is a problem.
-pub(crate) fn print(run: &CalmRun, environment: &Environment, out: &mut dyn Write) -> io::Result<bool> {
+///
+/// If the user has not written any requests yet, `requests_todo` is the location of the line that asks for them.
+pub(crate) fn print(
+    run: &CalmRun,
+    requests_todo: Option<&str>,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<bool> {
     writeln!(out, "\nOne seed without faults, for {}:", seconds(run.duration))?;
-    let findings = findings(run);
+    let mut findings = findings(run);
+    let has_failing_requests =
+        run.operations.iter().any(|(name, results)| operation(name, results).0 == State::Problem);
+    if has_failing_requests && let Some(location) = requests_todo {
+        let sentence = format!("these are raftbox's default requests; write your own at the TODO in {location}");
+        findings.push((State::Unknown, sentence));
+    }
+
     for (state, sentence) in &findings {
         let (mark, style) = match state {
             State::Works => ('✓', GOOD),
@@ -146,5 +160,19 @@ fn operation(name: &str, results: &Results) -> Finding {
     if name == "read" && results.values == 0 {
         return (State::Problem, format!("read: none of {all} requests returns a value"));
     }
-    (State::Works, format!("{name}: {} of {all} requests succeed", format_thousands(results.successes)))
+    let successes = format_thousands(results.successes);
+    let error = results.commonest_error().map(|error| format!("; most others get: {}", excerpt(error, QUOTE_MAX)));
+    (State::Works, format!("{name}: {successes} of {all} requests succeed{}", error.unwrap_or_default()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn requests_that_partly_succeed_name_the_commonest_other_reply() {
+        let errors = [("status 503".into(), 2), ("timeout".into(), 1)].into();
+        let results = Results { successes: 5, values: 5, failures: 3, errors };
+        assert_eq!(operation("read", &results).1, "read: 5 of 8 requests succeed; most others get: status 503");
+    }
 }

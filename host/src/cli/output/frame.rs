@@ -55,7 +55,13 @@ pub(crate) fn print_next(commands: &[(&str, &str)], out: &mut dyn Write) -> io::
 }
 
 /// Prints the commands that can continue with the last failure, which raftbox has stored.
-pub(crate) fn print_next_after_failure(failure: &LastFailure, out: &mut dyn Write) -> io::Result<()> {
+///
+/// If its search has several causes, `seed_among_several` is the seed of this failure.
+pub(crate) fn print_next_after_failure(
+    failure: &LastFailure,
+    seed_among_several: Option<u64>,
+    out: &mut dyn Write,
+) -> io::Result<()> {
     if failure.kind == FailureKind::Unexplained {
         return print_next(&[("raftbox replay --verbose", "prints the whole run")], out);
     }
@@ -74,8 +80,33 @@ pub(crate) fn print_next_after_failure(failure: &LastFailure, out: &mut dyn Writ
             next.push(("raftbox debug at failure", "prints its stack with the variables"));
         }
     }
+    let keep_purpose = match seed_among_several {
+        Some(seed) => format!("keeps seed {seed} (or --seed N)"),
+        None => "writes a regression test".into(),
+    };
     if failure.can_be_kept() {
-        next.push(("raftbox keep", "writes a regression test"));
+        next.push(("raftbox keep", &keep_purpose));
     }
     print_next(&next, out)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_hint_for_keep_names_its_seed_among_several_causes() {
+        let failure = LastFailure {
+            kind: FailureKind::Violation,
+            command: "raftbox run chaos --seed 3".into(),
+            property: "linearizability".into(),
+            program: None,
+            kept_file: None,
+        };
+        for (seed, ending) in [(None, "regression test\n"), (Some(3), "keeps seed 3 (or --seed N)\n")] {
+            let mut out = Vec::new();
+            print_next_after_failure(&failure, seed, &mut out).unwrap();
+            assert!(out.ends_with(ending.as_bytes()));
+        }
+    }
 }

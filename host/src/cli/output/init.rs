@@ -40,6 +40,25 @@ pub(crate) fn print_draft(
     print_row("wrote", &format!("{cluster_file}, with {origin}"), environment.width, out)
 }
 
+/// Warns that a long search can meet the known failures of a Raft library, if the manual has a page with those.
+pub(crate) fn print_known_failures(library: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+    let Some(page) = page_of_library(library) else { return Ok(()) };
+    let note = format!("{library} has known failures, which can turn the nightly job red: docs/service/{page}.md");
+    print_row("note", &note, environment.width, out)
+}
+
+/// Returns the name of the manual's page on a Go module or a crate.
+fn page_of_library(library: &str) -> Option<&'static str> {
+    match library {
+        "github.com/hashicorp/raft" => Some("hashicorp-raft"),
+        "openraft" => Some("openraft"),
+        "raft" => Some("raft-rs"),
+        _ if library.starts_with("go.etcd.io/") => Some("etcd-raft"),
+        _ if library.starts_with("github.com/lni/dragonboat") => Some("dragonboat"),
+        _ => None,
+    }
+}
+
 pub(crate) fn print_marked_lines(
     lines: &[MarkedLine],
     environment: &Environment,
@@ -65,4 +84,23 @@ pub(crate) fn print_next_commands(is_ready: bool, out: &mut dyn Write) -> io::Re
 
     writeln!(out)?;
     print_next(&commands, out)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_supported_library_has_a_page() {
+        for (library, page) in [
+            ("github.com/hashicorp/raft", Some("hashicorp-raft")),
+            ("go.etcd.io/raft/v3", Some("etcd-raft")),
+            ("github.com/lni/dragonboat/v4", Some("dragonboat")),
+            ("openraft", Some("openraft")),
+            ("raft", Some("raft-rs")),
+            ("example.org/raft", None),
+        ] {
+            assert_eq!(page_of_library(library), page);
+        }
+    }
 }

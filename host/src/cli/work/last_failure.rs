@@ -23,6 +23,16 @@ use std::path::PathBuf;
 
 /// Stores a failure for the current folder, and prints the commands that take it.
 pub(crate) fn remember(failure: &LastFailure, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+    remember_one_of(failure, None, environment, out)
+}
+
+/// Does the same for a search. If that has several causes, `seed_among_several` is the seed of this failure.
+pub(crate) fn remember_one_of(
+    failure: &LastFailure,
+    seed_among_several: Option<u64>,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
     last_events::forget(environment);
     if let Some(file) = file(environment) {
         cache::keep(&file, &serde_json::to_vec(failure)?);
@@ -32,7 +42,7 @@ pub(crate) fn remember(failure: &LastFailure, environment: &Environment, out: &m
     if !recall(environment).is_ok_and(|stored| stored.command == failure.command) {
         return frame::print_next(&[(&failure.command, "repeats the failure")], out);
     }
-    frame::print_next_after_failure(failure, out)
+    frame::print_next_after_failure(failure, seed_among_several, out)
 }
 
 /// Reads the last failure of the current folder.

@@ -92,17 +92,33 @@ impl Keeping<'_> {
         search: impl FnOnce(Limits<'_>) -> T,
     ) -> T {
         let mut waiting = Waiting::new(self.environment, err);
+        let runs_max = self.args.runs.unwrap_or(default_runs);
         search(Limits {
             threads: self.args.jobs.threads(),
-            runs: self.args.runs.unwrap_or(default_runs),
-            progress: &mut |runs| waiting.update(|| format!("looking for a reliable file: {runs} runs")),
+            runs: runs_max,
+            progress: &mut |runs| waiting.update(|| describe_progress(runs, runs_max)),
             interrupted: interrupts::stop_flag(),
         })
     }
+}
+
+/// Describes the runs so far. `runs_max` limits the choice of a file, and then its measurement.
+fn describe_progress(runs: u64, runs_max: u64) -> String {
+    format!("looking for a reliable file: {runs} runs (up to {runs_max} to choose it, then {runs_max} to measure it)")
 }
 
 /// Separates a measurement from its candidate.
 pub(crate) fn split_off_candidate<C>(measured: Measured<C>) -> (C, Measured<()>) {
     let Measured { candidate, rate, other_failures, witnesses, total_runs } = measured;
     (candidate, Measured { candidate: (), rate, other_failures, witnesses, total_runs })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_progress_names_both_limits() {
+        assert!(describe_progress(32, 300).ends_with("32 runs (up to 300 to choose it, then 300 to measure it)"));
+    }
 }

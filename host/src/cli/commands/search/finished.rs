@@ -311,7 +311,13 @@ impl FinishedSearch<'_> {
         {
             let last_failure = LastFailure { kept_file: self.built.kept_file(), ..last_failure };
             self.request.execution.reports.batch.set_last_failure(&last_failure);
-            work::last_failure::remember(&last_failure, environment, &mut output_if(is_brief, out))?;
+            let seed_among_several = (self.summary.causes_by_frequency().len() > 1).then_some(seed);
+            work::last_failure::remember_one_of(
+                &last_failure,
+                seed_among_several,
+                environment,
+                &mut output_if(is_brief, out),
+            )?;
             out.flush()?;
             last_events::keep(&self.built.nodes, &self.built.header(seed), failure, environment);
         }
