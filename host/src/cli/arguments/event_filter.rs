@@ -13,8 +13,8 @@ use std::ops::Range;
 /// The events to print. Each of these flags implies `--events`.
 #[derive(clap::Args, Clone, Debug, Default)]
 pub(crate) struct Filter {
-    /// Print only the events and messages of this node or client, such as S3 or C1, and then the node's state; can be
-    /// repeated
+    /// Print only the events and messages of this node or client, such as S3 or C1; can be repeated. For a guest, also
+    /// print its state
     #[arg(long, value_name = "NAME", value_parser = parse_endpoint, conflicts_with = "quiet", help_heading = "Event filters")]
     node: Vec<Endpoint>,
     /// Print only events from this time on: 2s
