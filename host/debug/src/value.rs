@@ -14,10 +14,12 @@
 //! | file | contents |
 //! |---|---|
 //! | `go`, `rust` | the shapes of each language's own types |
+//! | `repeats` | quotes a string, and shortens long runs of one character |
 //! | `rust_maps` | the entries of `HashMap` and `BTreeMap` |
 //! | `text` | writes a value as the source would |
 
 mod go;
+mod repeats;
 mod rust;
 mod rust_maps;
 pub(crate) mod text;

@@ -10,7 +10,7 @@
 //! 2       Node { term: 3, log: [1, 3] }            {term: 3, log: [1, 3]}
 //! ```
 
-use super::{List, Place, ReadResult, Reader, Scalar, Shape, WRAPPERS_MAX};
+use super::{List, Place, ReadResult, Reader, Scalar, Shape, WRAPPERS_MAX, repeats};
 use crate::code::Language;
 use std::cmp::Ordering;
 use std::fmt::Write as _;
@@ -135,7 +135,7 @@ pub(crate) fn scalar_text(scalar: &Scalar) -> String {
         Scalar::Float(value) => format!("{value:?}"),
         Scalar::Text(bytes) => match str::from_utf8(bytes) {
             Ok(text) if !text.contains(|letter: char| letter.is_control() && !letter.is_whitespace()) => {
-                format!("{text:?}")
+                repeats::quote(text)
             }
             _ => {
                 let mut digits = String::from("0x");

@@ -6,8 +6,6 @@
 //!
 //! The debugger follows only code with *probes*: calls of the host that it has inserted before each statement.
 
-mod repeats;
-
 use super::frame::print_next;
 use super::paint::{BOLD, FAINT, cut, format_thousands};
 use raftbox_debug::answer::{
@@ -262,10 +260,7 @@ fn assignment(value: &NamedValue) -> String {
 }
 
 fn value_text(value: &NamedValue) -> String {
-    match &value.value {
-        Some(text) => repeats::collapse(text),
-        None => format!("({})", value.missing.as_deref().unwrap_or_default()),
-    }
+    value.value.clone().unwrap_or_else(|| format!("({})", value.missing.as_deref().unwrap_or_default()))
 }
 
 fn format_times(count: usize) -> String {
