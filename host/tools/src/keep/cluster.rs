@@ -129,6 +129,15 @@ pub fn find_situation<E: Engine<Turn> + 'static>(
     })
 }
 
+/// Whether the failing runs show that a move can complete by the time of the latest violation.
+///
+/// The regression test passes only if a move completes. A violation in the middle of a move says nothing about the time
+/// that the rest of that move needs after the fix.
+fn leaves_time_for_moves(situation: &Situation, failures: &[(u64, Witness)]) -> bool {
+    let has_moves_in_window = situation.moves.iter().any(|name| name != EACH_LEADS.name);
+    !has_moves_in_window || failures.iter().any(|(_, witness)| witness.has_completed_move)
+}
+
 /// Makes a kind of fault optional if some seed has failed without it. That changes no run.
 ///
 /// The regression test passes only if some seed has all required kinds. With many kinds, hardly any seed would, so the
@@ -356,7 +365,8 @@ impl Keeper<'_, '_, '_, '_> {
 
         let has_always_failed = winner.failures.len() as u64 == winner.runs;
         let depends_on_times = !self.scenario.step.is_empty() || self.scenario.faults.once.is_some();
-        if has_always_failed && !depends_on_times && end.0 > begin && end < self.scenario.duration {
+        let leaves_time = leaves_time_for_moves(&situation, &winner.failures);
+        if has_always_failed && leaves_time && !depends_on_times && end.0 > begin && end < self.scenario.duration {
             situation.duration = Some(end);
         }
         self.candidate(situation)
@@ -367,6 +377,20 @@ impl Keeper<'_, '_, '_, '_> {
 mod tests {
     use super::*;
     use crate::keep::Rate;
+
+    #[test]
+    fn a_violation_in_the_middle_of_a_move_does_not_shorten_the_fault_window() {
+        let with_move = |name: &str| Situation { moves: vec![name.into()], ..Situation::default() };
+        let during_move = [(0, Witness::default())];
+        let after_move = [(0, Witness { has_completed_move: true, ..Witness::default() })];
+
+        assert!(!leaves_time_for_moves(&with_move("lonely-start"), &during_move));
+        assert!(leaves_time_for_moves(&with_move("lonely-start"), &after_move));
+
+        // These need no time in the window.
+        assert!(leaves_time_for_moves(&with_move(EACH_LEADS.name), &during_move));
+        assert!(leaves_time_for_moves(&Situation::default(), &during_move));
+    }
 
     #[test]
     fn a_kind_that_a_failing_seed_has_lacked_stays_on_but_is_not_demanded() {

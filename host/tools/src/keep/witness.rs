@@ -25,6 +25,8 @@ pub struct Witness {
     pub(super) at: Micros,
     /// The moves that began before it, the latest first. Each is listed once.
     pub(super) moves: Vec<String>,
+    /// Whether any move had reached its situation by then.
+    pub(super) has_completed_move: bool,
     /// The kinds of random faults that had an effect.
     pub(super) faults: Vec<String>,
 }
@@ -43,10 +45,11 @@ pub fn is_alike(original: &Breach, other: &Breach) -> bool {
         && (!is_exit || CauseKey::of(original) == CauseKey::of(other))
 }
 
-fn begun_move<'a>(observed: &Observed<'a>) -> Option<&'a str> {
+/// Returns the name of the move that enters a stage in this event.
+fn move_in_stage<'a>(observed: &Observed<'a>, wanted: MoveStage) -> Option<&'a str> {
     let Event::Cause(cause) = observed.event else { return None };
     match cause.input() {
-        Input::Operate { operation: Operation::Move(MoveStage::Begins, name), .. } => Some(name),
+        Input::Operate { operation: Operation::Move(stage, name), .. } if stage == wanted => Some(name),
         _ => None,
     }
 }
@@ -61,8 +64,14 @@ pub(super) fn sample<E: Engine<Turn>>(
 ) -> Result<Sample, Abort> {
     let seed = header.plan.seed;
     let mut begun_moves = Vec::new();
+    let mut first_completion = None;
     let outcome = judge_and_observe(engine, header, interrupted, |observed| {
-        begun_moves.extend(begun_move(observed).map(|name| (observed.at, name.to_owned())));
+        if let Some(name) = move_in_stage(observed, MoveStage::Begins) {
+            begun_moves.push((observed.at, name.to_owned()));
+        }
+        if move_in_stage(observed, MoveStage::Reaches).is_some() {
+            first_completion.get_or_insert(observed.at);
+        }
     })?;
     let Some(outcome) = outcome else { return Ok(Sample { seed, result: SampleResult::Undecided }) };
 
@@ -77,7 +86,8 @@ pub(super) fn sample<E: Engine<Turn>>(
         }
         let effective_kinds = scope.items(Topic::Fault).filter(|(_, item)| item.count > 0);
         let faults = effective_kinds.map(|(kind, _)| kind.to_owned()).collect();
-        SampleResult::Fails(Witness { at: breach.at, moves, faults })
+        let has_completed_move = first_completion.is_some_and(|completed_at| completed_at <= breach.at);
+        SampleResult::Fails(Witness { at: breach.at, moves, has_completed_move, faults })
     } else if outcome.failures.iter().any(Failure::is_violation) {
         SampleResult::FailsOtherwise
     } else if outcome.is_well() {

@@ -59,7 +59,8 @@ impl Scope {
             Some(missing) if !has_violation => {
                 let why = format_args!(
                     "no seed reached the kept situation, for example because {missing}; \
-                     undo the change that prevents it, or bring the bug back and keep it again"
+                     raise `for` in the kept file, undo the change that prevents it, \
+                     or bring the bug back and keep it again"
                 );
                 Item::counted(0).if_absent(Absence::Certain, why)
             }
