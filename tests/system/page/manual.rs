@@ -349,7 +349,7 @@ fn the_search_loads_when_it_is_used_and_leads_to_the_entry_of_a_flag() {
     with_browser(|page| {
         let has_loaded =
             "return performance.getEntriesByType('resource').some(({ name }) => /search|ranking/.test(name))";
-        assert_eq!(at(page, "manual/reference/commands/serve.html", "h1", has_loaded), false);
+        assert_eq!(at(page, "manual/reference/commands/show.html", "h1", has_loaded), false);
 
         assert_eq!(search(page, "<b>(zzz"), []);
         let state = "return [$('#search-status').textContent, $('article').checkVisibility()]";
@@ -357,7 +357,7 @@ fn the_search_loads_when_it_is_used_and_leads_to_the_entry_of_a_flag() {
         assert_eq!(page.eval(has_loaded), true);
 
         // The best result is on the open page.
-        search(page, "serve --no-open");
+        search(page, "show --no-open");
         let open_best = "$('form').requestSubmit();
             await until('opened the entry', () => $(':target')?.checkVisibility());
             const { top } = $(':target').getBoundingClientRect();
