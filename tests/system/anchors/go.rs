@@ -13,7 +13,8 @@ use std::process::Command;
 use tempfile::TempDir;
 
 /// An `.edits` file, a package, an anchor in it, and a text with the same meaning.
-const ANCHORS: [(&str, &str, &str, &str); 19] = [
+const ANCHORS: [(&str, &str, &str, &str); 20] = [
+    ("census", "runtime", "// Harder case:", "// The harder case:"),
     ("children", "os", "blockUntilWaitable", "blockUntilDone"),
     ("copies", "os", "spliceToFile", "spliceInto"),
     ("files", "os", "noReadFrom", "withoutReadFrom"),
@@ -30,7 +31,7 @@ const ANCHORS: [(&str, &str, &str, &str); 19] = [
     ("steady", "runtime", "t.rand = cheaprand()", "t.rand = (cheaprand())"),
     ("syscall", "syscall", "LsfStmt", "LsfStatement"),
     ("system", "syscall", "preparePath", "resolvePath"),
-    ("watch", "sync", "m.mu.Lock()", "(m.mu).Lock()"),
+    ("watch", "sync", "rw.w.Lock()", "(rw.w).Lock()"),
     ("yield", "runtime", "func Gosched() {", "func Gosched( /* nothing */ ) {"),
     ("zones", "time", "platformZoneSources", "zoneSources"),
 ];
