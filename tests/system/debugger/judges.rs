@@ -98,6 +98,8 @@ fn gdb_sees_the_same_values() {
 
     let mut cargo = Command::new("cargo");
     cargo.args(["test", "--lib", "--config", runner, "--target-dir"]).arg(plain_target("debugger")).arg("values");
+    // CI switches debug information off for all other builds.
+    cargo.env("CARGO_PROFILE_DEV_DEBUG", "true");
     let (said, _) = output(cargo.current_dir(&project.folder));
     compare(&project, &expressions, &Vec::from_iter(said.split("VALUE").skip(1).take(expressions.len())));
 }
