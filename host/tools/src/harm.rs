@@ -5,12 +5,14 @@
 //! a [move](raftbox_scenario::moves), a script that waits for states of the nodes, and then crashes them or cuts their
 //! links. Correct Raft survives each recipe. So a recipe can fail to show harm, but it cannot cause harm by itself.
 //!
-//! [`find`] first tries the unchanged run. It then tries each recipe of the file `recipes`, with each of the `DELAYS`:
+//! [`find`] tries each recipe of the file `recipes`, with each of the `DELAYS`:
 //!
 //! 1. Repeat the run up to the wrong step, without its later faults.
 //! 2. Repair all faults, and wait until a leader commits again.
 //! 3. Follow the recipe, and record its faults as steps.
 //! 4. Run the plan with these steps from its start, and look for a history that is not linearizable.
+//!
+//! If no recipe does harm, it tries the unchanged run.
 
 mod recipes;
 
@@ -256,10 +258,11 @@ pub fn find<E: Engine<Turn> + 'static>(
         })
     };
 
-    // The first try has no recipe: a client may get a wrong answer in the original run already.
+    // The last try has no recipe: a client may get a wrong answer in the original run already. That run is the worst
+    // result. It has all random faults as steps, and after a fix, some wait for log lines that no longer come.
     let recipes = Recipe::all(header.plan.scenario.nodes as usize);
     let delayed_recipes = DELAYS.iter().flat_map(|delay| recipes.iter().map(|recipe| Some((*recipe, *delay))));
-    let tries = std::iter::once(None).chain(delayed_recipes);
+    let tries = delayed_recipes.chain([None]);
 
     let mut harm = Harm::default();
     let early_end = on_threads(threads, &start_thread, |trials| {
