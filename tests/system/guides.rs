@@ -130,17 +130,25 @@ impl Session {
         let mut script = with_caches(Command::new("script"));
         script.current_dir(&self.folder).env_remove("RAFTBOX_COMPILER");
         let made = crate::terminal::picture(script, crate::tools::RAFTBOX, line);
-
-        let file = in_checkout("web/pictures").join(name);
-        if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-            fs::write(&file, &made).unwrap();
-        }
-        let shown = fs::read_to_string(file).unwrap();
-        assert!(
-            shown == made,
-            "{name} is not this picture; with Rust 1.95.0, UPDATE_GOLDENFILES=1 replaces it:\n{made}"
-        );
+        check_picture(&made, name);
     }
+
+    /// Compares `bug.svg`, which the session has written, with a file in `web/pictures`.
+    fn check_failure_picture(&self, name: &str) {
+        let made = fs::read_to_string(self.folder.join("bug.svg")).unwrap();
+        check_picture(&made, name);
+    }
+}
+
+/// Asserts that a file in `web/pictures` is the picture that a guide has made.
+fn check_picture(made: &str, name: &str) {
+    let file = in_checkout("web/pictures").join(name);
+    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
+        fs::write(&file, made).unwrap();
+    }
+
+    let shown = fs::read_to_string(file).unwrap();
+    assert!(shown == made, "{name} is not this picture; with Rust 1.95.0, UPDATE_GOLDENFILES=1 replaces it:\n{made}");
 }
 
 /// Splits a command into words. A word in quotation marks can have spaces.
@@ -215,13 +223,7 @@ fn from_failure_to_fix() {
     let mut session = Session::new();
     session.follow_page("start/first-service.md");
     session.follow_page("failures/from-failure-to-fix.md");
-
-    let made = fs::read(session.folder.join("bug.svg")).unwrap();
-    let shown = in_checkout("web/pictures/first-failure.svg");
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        fs::write(&shown, &made).unwrap();
-    }
-    assert!(fs::read(shown).unwrap() == made, "the guide shows another picture; UPDATE_GOLDENFILES=1 replaces it");
+    session.check_failure_picture("first-failure.svg");
 }
 
 #[test]
@@ -229,11 +231,7 @@ fn own_raft() {
     needs_go();
     let mut session = Session::new();
     session.follow_page("service/own-raft.md");
-    let (made, shown) = (fs::read(session.folder.join("bug.svg")).unwrap(), in_checkout("web/pictures/failure.svg"));
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        fs::write(&shown, &made).unwrap();
-    }
-    assert!(fs::read(shown).unwrap() == made, "the guide shows another picture; UPDATE_GOLDENFILES=1 replaces it");
+    session.check_failure_picture("failure.svg");
 }
 
 #[test]
