@@ -55,15 +55,22 @@ pub(crate) fn message_above_account(failure: &Failure) -> String {
 
 /// Returns the message of a failure for a heading.
 pub(crate) fn message(failure: &Failure) -> String {
-    without_wrong_remedy(failure.to_string(), failure)
+    without_wrong_remedy(failure).to_string()
 }
 
-/// Removes the offer of `syncs = false` from a message if the server does sync, only too late. The key would hide that
-/// bug.
-pub(crate) fn without_wrong_remedy(message: String, failure: &Failure) -> String {
-    let mut clues = failure.breach.iter().flat_map(|breach| &breach.clues);
-    let syncs_late = clues.any(|clue| matches!(clue, Clue::LateSync(..)));
-    if syncs_late { message.replace(&Caveat::NoSync.to_string(), "") } else { message }
+/// Returns a failure without the offer of `syncs = false`, if its server does sync, only too late. The key would hide
+/// that bug.
+///
+/// The checker still adds the offer, because users' known failures can contain the whole message.
+pub(crate) fn without_wrong_remedy(failure: &Failure) -> Failure {
+    let mut failure = failure.clone();
+    if let Some(breach) = &mut failure.breach
+        && breach.clues.iter().any(|clue| matches!(clue, Clue::LateSync(..)))
+    {
+        breach.caveats.retain(|caveat| *caveat != Caveat::NoSync);
+        failure.what = breach.to_string();
+    }
+    failure
 }
 
 /// Returns the heading of a cause in a search, with the command that repeats its example.

@@ -38,7 +38,7 @@ const NAMED_MAX: usize = 3;
 /// Prints some causes without accounts.
 pub(crate) fn print_causes(printer: &SearchPrinter<'_>, causes: &[&Cause], out: &mut dyn Write) -> io::Result<()> {
     for cause in causes {
-        let message = causes::without_wrong_remedy(printer.about.tested.describe(&cause.first), &cause.first);
+        let message = printer.about.tested.describe(&causes::without_wrong_remedy(&cause.first));
         causes::heading_in_search(cause, &message, printer).print(out)?;
     }
     Ok(())
