@@ -82,7 +82,8 @@ impl Session {
         let mut last_output = String::new();
         for part in text.strip_prefix("$ ").expect("a console begins with a command").split("\n$ ") {
             let (line, shown) = part.split_once('\n').unwrap_or((part, ""));
-            let (output, code) = self.run(&words(line));
+            let words = shlex::split(line).unwrap_or_else(|| panic!("a quotation does not end: {line}"));
+            let (output, code) = self.run(&Vec::from_iter(words.iter().map(String::as_str)));
             if let Some(missing) = missing_line(shown, &output) {
                 panic!("the output lacks this line:\n{missing}\n\n$ {line}\n{output}");
             }
@@ -149,20 +150,6 @@ fn check_picture(made: &str, name: &str) {
 
     let shown = fs::read_to_string(file).unwrap();
     assert!(shown == made, "{name} is not this picture; with Rust 1.95.0, UPDATE_GOLDENFILES=1 replaces it:\n{made}");
-}
-
-/// Splits a command into words. A word in quotation marks can have spaces.
-fn words(line: &str) -> Vec<&str> {
-    let (mut words, mut rest) = (Vec::new(), line);
-    while !rest.is_empty() {
-        let (word, after) = match rest.chars().next() {
-            Some(quote @ ('\'' | '"')) => rest[1..].split_once(quote).expect("a quotation ends"),
-            _ => rest.split_once(' ').unwrap_or((rest, "")),
-        };
-        words.push(word);
-        rest = after.trim_start();
-    }
-    words
 }
 
 /// Whether a line reports a failure, or is from the account of one. A shrunk scenario has its account in comments.
