@@ -245,6 +245,21 @@ mod tests {
     }
 
     #[test]
+    fn a_change_of_members_cuts_no_leader_off_without_partitions() {
+        let isolations = |keys: &str| {
+            let servers = "nodes = 5\nprogram.go = '.'\nclient.protocol = 'http'";
+            let operator = "operator = { add = 'PUT /{node}', remove = 'DELETE /{node}' }";
+            let faults = "faults.members.every = '1s'\nfaults.leader = { every = '1000s', lasts = '1s' }";
+            let text = format!("for = '60s'\n{servers}\n{operator}\n{faults}\n{keys}");
+
+            let steps = draw(&mix(&Scenario::read("a", &text, None).unwrap(), 0), 0);
+            steps.iter().filter(|step| matches!(step.act, Act::Isolate(..))).count()
+        };
+        assert!(isolations("") > 0);
+        assert_eq!(isolations("faults.without = ['partition']"), 0);
+    }
+
+    #[test]
     fn a_replaced_member_is_removed_before_its_disk_is_wiped_and_is_the_same_each_time() {
         let mut scenario = Scenario::built_in("chaos", None).unwrap();
         scenario.faults.leave_out(FaultKind::Members);

@@ -76,6 +76,10 @@ impl Schedule<'_> {
     /// the request, but cannot commit it.
     fn maybe_isolate_leader(&mut self, task: &Act, draw: &mut Draw) {
         let Some(spec) = &self.scenario.faults.leader else { return };
+        if self.scenario.faults.is_off(FaultKind::Partition) {
+            return;
+        }
+
         // `operated` returns the machines that the act names, here only one.
         let Some(&node) = task.operated().first() else { return };
         let keeps_members =
