@@ -53,14 +53,17 @@ pub(super) fn apply(under: &Table, over: &mut Table) -> Result<(), UndescribedFa
     let below = under.get(FAULTS).and_then(Value::as_table).unwrap_or(&empty);
     let inherited = below.get(WITHOUT).and_then(Value::as_array).cloned().unwrap_or_default();
     let can_draw_any = draws_other_kinds(below) || draws_other_kinds(own);
+    let has_failpoints = below.contains_key(FaultKind::Sites.key()) || own.contains_key(FaultKind::Sites.key());
 
     let mut off = inherited.clone();
     for key in Faults::KINDS.iter().copied() {
         let Some(value) = own.get(key) else { continue };
         let was_off = inherited.contains(&key.into());
         off.retain(|kind| kind.as_str() != Some(key));
+
+        let failpoints_use_it = has_failpoints && key == FaultKind::Kill.key();
         match value.as_bool() {
-            Some(false) if below.contains_key(key) || can_draw_any => off.push(key.into()),
+            Some(false) if below.contains_key(key) || can_draw_any || failpoints_use_it => off.push(key.into()),
             Some(true) if !was_off && !below.contains_key(key) && !walks(below) => {
                 return Err(UndescribedFault { key });
             }

@@ -42,7 +42,7 @@ impl Failpoints {
         }
         pending_settings.push((faults.from.0, switched_on));
 
-        let killable_servers = (1..=scenario.nodes).filter(|node| !scenario.spares(*node, FaultKind::Kill)).collect();
+        let killable_servers = (1..=scenario.nodes).filter(|node| scenario.allows(*node, FaultKind::Kill)).collect();
         Some(Self { seed, pending_settings, killable_servers })
     }
 
@@ -64,6 +64,24 @@ impl Failpoints {
                 timeline.apply(Signal::Kill.to(node));
                 timeline.schedule(observed.at + 1 + draw.below(DOWNTIME_MAX), Item::Boot(node));
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failpoint_kills_no_server_if_kills_are_off() {
+        let killable_servers = |keys: &str| {
+            let servers = "nodes = 3\nprogram.go = '.'\nclient.protocol = 'http'";
+            let text = format!("{servers}\nfaults.sites = {{ active = '1/8', fires = '1/3' }}\n{keys}");
+            Failpoints::new(&Scenario::read("a", &text, None).unwrap(), 0).unwrap().killable_servers
+        };
+        assert_eq!(killable_servers(""), [1, 2, 3]);
+        for keys in ["faults.kill = false", "faults.without = ['kill']", "program.without = ['kill']"] {
+            assert!(killable_servers(keys).is_empty(), "{keys}");
         }
     }
 }
