@@ -27,6 +27,9 @@ impl Scenario {
             "clock" => set_in(&mut self.clock, key, text)?,
             "clients" if self.has_programs() => return Err("[clients] is for guests, and has no effect here".into()),
             "clients" => set_in(&mut self.clients, key, text)?,
+            "faults" if text == "false" && FaultKind::from_key(key).is_some() => {
+                return Err(format!("another flag switches a fault off; write --without {key}"));
+            }
             "faults" => {
                 self.add_fault_of_paced_profile(key)?;
                 set_in(&mut self.faults, key, text)?
@@ -124,6 +127,7 @@ mod tests {
             ("netwrok.loss", "0", "network"),
             ("network.loss", "0.01", "1/100"),
             ("network.queue", "1KiB", "bandwidth"),
+            ("faults.crash", "false", "write --without crash"),
             ("node.heartbeat", "1s", "write heartbeat=1s"),
         ] {
             let error = set(path, text).unwrap_err();
