@@ -67,11 +67,11 @@ pub struct Operator {
     pub add_first: bool,
     /// Whether the operator gives up if the leader refuses a change or does not reply. The operator then makes no more
     /// changes, and the membership of that server stays unknown. It gives up only during the faults, and never on an
-    /// addition with `add_first`. Default: `false`, but `true` in one seed of eight with `swarm`.
+    /// addition with `add_first`. Default: `false`, but `true` in up to one seed of eight with `swarm`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gives_up: Option<bool>,
     /// The ways of replacing a server that your service allows. Default: `["new-name"]`, if voters can be added and
-    /// removed.
+    /// removed, and `new_numbers` is not `false`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replace: Option<Vec<Replacement>>,
     /// Whether the machine of a removed server can join again as a new server, with a new number as `{node}`. With

@@ -388,7 +388,7 @@ pub(crate) struct Scope {
     excused: Vec<Value>,
     /// For each `name`, the `count` of seeds with that known failure, the lowest `seed`, and the `reason`.
     known: Vec<Value>,
-    /// Notes on a Rust build: the compiler of its C code, and each allocator that raftbox replaced with the system's.
+    /// Notes on the build, such as an untested compiler, other crates than `Cargo.lock` has, or a replaced allocator.
     built_with: Vec<String>,
     /// The tests, checks and settings that raftbox skipped. Each kind has a `name`, a `count` and a `reason`.
     left_out: Vec<Value>,
