@@ -86,6 +86,9 @@ costly=(
   go::course::each_ go::course::a_standstill go::course::a_lab_without go::moves::each_move go::edits::each_edit
   go::tests::interruptions_find go::looking::a_failure_stays go::looking::tests_overlap adapters::a_rejection mutants::every_broken_node
   workshop::each_correct_style workshop::large_messages
+  # Each takes one or two minutes with empty caches. Other tests of the same feature stay in .ci/run.
+  kept::a_server_with_facts cover::a_go_test_runs_the_same cover::a_line_that_only steady::the_printed_command
+  debugger::clusters::random_questions action::the_go_test_of_the_manual
   # Long searches.
   long::acts:: long::campaign:: long::conformance:: long::crashes:: long::disk_model:: long::shrink:: long::walks:: page::monkey::
 )
