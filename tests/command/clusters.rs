@@ -377,7 +377,8 @@ fn the_manual_names_each_flag_of_go_test_that_a_cluster_lacks() {
     };
     let (mut lacking, own) = (flags(&["go", "test", "--help"]), flags(&["cluster", "--help"]));
     lacking.retain(|flag| !own.contains(flag));
-    let (_, rest) = include_str!("../../docs/reference/cluster-file.md").split_once("(commands.md), except").unwrap();
+    let page = include_str!("../../docs/reference/cluster-file.md");
+    let (_, rest) = page.split_once("(commands/go-test.md), except").unwrap();
     let mut named = Vec::from_iter(rest.split('.').next().unwrap().split('`').skip(1).step_by(2));
     lacking.sort();
     named.sort_unstable();
