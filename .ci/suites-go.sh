@@ -19,8 +19,9 @@ go_on_linux() {
   go_passed linux.txt
 }
 
-# TestExec of syscall meets a limit, but before that it keeps 100 goroutines busy for minutes.
+# TestExec of syscall meets a limit, but before that it keeps 100 goroutines busy for minutes. In one seed,
+# TestTransportGCRequest of net/http collects garbage until its timeout, which takes hours. Both count as not passed.
 go_in_raftbox() {
-  "$raftbox" go test "$1" -short -v --seeds "$2" -skip '^TestExec$' > "seed-$2.txt" 2>&1 || true
+  "$raftbox" go test "$1" -short -v --seeds "$2" -skip '^(TestExec|TestTransportGCRequest)$' > "seed-$2.txt" 2>&1 || true
   go_passed "seed-$2.txt"
 }
