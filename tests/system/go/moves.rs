@@ -17,6 +17,7 @@ const CLIENT: &str = "
     client.timeout = '400ms'
     client.cas = 'PUT /{key}?old={old} {value}'
     client.delete = 'DELETE /{key}'
+    client.rejected = [421]
 ";
 
 /// Runs the servers of `tests/programs/around` in a mode, with more keys at the top of their file.
