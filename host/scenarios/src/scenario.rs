@@ -138,6 +138,13 @@ pub struct Scenario {
     /// `["alpha", "beta", "gamma"]`. Spaces separate several names of one machine.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hosts: Option<Hosts>,
+    /// The time in which the servers elect a leader, if raftbox has fitted the faults to it. No file has this key.
+    #[serde(skip)]
+    pub election: Option<Span>,
+    /// Whether this cluster of programs comes from a run file of release 0.1.7 or earlier. The rules of that release
+    /// then judge it, so that the saved run keeps its verdict. No file has this key.
+    #[serde(skip)]
+    pub has_rules_of_0_1_7: bool,
 }
 
 impl Scenario {
@@ -187,6 +194,8 @@ impl Default for Scenario {
             known: Vec::new(),
             limits: None,
             hosts: None,
+            election: None,
+            has_rules_of_0_1_7: false,
         }
     }
 }

@@ -29,8 +29,10 @@ pub(super) fn without_descriptions(header: &Header) -> Header {
         normalize(setting);
     }
 
-    // Remove the expectations.
+    // Remove the expectations, and the data that only the checkers need.
     scenario.expect = None;
+    scenario.election = None;
+    scenario.has_rules_of_0_1_7 = false;
     for step in scenario.step.iter_mut().chain(interventions) {
         expect_nothing(step);
     }
