@@ -37,6 +37,8 @@ create() {
       sed -i.old -f "$planted/switches.sed" $library/raft/{api,commitment,raft,snapshot}.go $library/raft-boltdb/v2/bolt_store.go
       sed -i.old -f "$planted/members.sed" $library/raft/{api,commitment,raft}.go
       for file in switches members; do cp "$planted/$file.go.txt" $library/raft/$file.go; done
+      # `--set planted=BUG` switches a bug on.
+      sed -i.old 's/^\[program\]$/node.planted = "none"\n\n&\nenv.PLANTED = "{planted}"/' ./*.toml
       ;;
   esac
   [ "$tap" = yes ] || sed -i.old 's/^\[program\]$/&\ntap = false/' ./*.toml

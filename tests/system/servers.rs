@@ -27,25 +27,25 @@ fn the_example_of_hashicorp_raft_finds_planted_bugs_and_its_control_passes() {
     let (said, code) = output(script.env("RAFTBOX", RAFTBOX));
     assert!(code == 0 && said.matches("passes 4 seeds").count() == 5, "{said}");
     assert!(said.contains("saved-before-reply"), "{said}");
-    // The scoreboard leaves its folder, so the next commands need no other build. `PLANTED` selects the bug.
+    // The scoreboard leaves its folder, so the next commands need no other build. `planted` selects the bug.
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("raftbox-servers/scoreboard/hashicorp-raft");
-    let run = |bug: &str, words: &str| {
+    let run = |words: &str| {
         let mut command = with_caches(Command::new(RAFTBOX));
-        output(command.current_dir(&folder).env("PLANTED", bug).arg("--verbose").args(words.split(' ')))
+        output(command.current_dir(&folder).arg("--verbose").args(words.split(' ')))
     };
 
     // `--harm` adds faults until the broken rule gives a client a wrong answer, and saves that scenario. It must fail
     // with the bug, and pass without it.
-    let (said, _) = run("no-sync", "cluster cluster.toml --quiet --harm harm.toml");
+    let (said, _) = run("cluster cluster.toml --set planted=no-sync --quiet --harm harm.toml");
     assert!(said.contains("seed 0 does harm with"), "{said}");
-    let (said, code) = run("no-sync", "cluster harm.toml --quiet");
+    let (said, code) = run("cluster harm.toml --set planted=no-sync --quiet");
     assert!(code == 1 && said.contains("✗ linearizability"), "{said}");
-    let (said, code) = run("none", "cluster harm.toml --quiet --harm none.toml");
+    let (said, code) = run("cluster harm.toml --set planted=none --quiet --harm none.toml");
     assert!(code == 0 && said.contains("no seed has broken a rule"), "{said}");
 
     // The correct server passes a run with a failed sync.
     std::fs::copy(in_checkout("tests/programs/planted/failed-sync.toml"), folder.join("failed-sync.toml")).unwrap();
-    let (said, code) = run("none", "cluster failed-sync.toml");
+    let (said, code) = run("cluster failed-sync.toml");
     assert!(code == 0 && said.contains("failed to append to logs"), "{said}");
 }
 
