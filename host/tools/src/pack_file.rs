@@ -6,7 +6,7 @@
 //! `"tests"` and the parts `ab` and `cde`:
 //!
 //! ```text
-//! {"raftbox_pack":1}
+//! {"raftbox_pack":2}
 //! ["tests",[2,3]]        compressed from here on
 //! abcde
 //! ```
@@ -16,7 +16,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 /// The first line of the files that this version writes.
-pub const FIRST_LINE: &str = "{\"raftbox_pack\":1}\n";
+pub const FIRST_LINE: &str = "{\"raftbox_pack\":2}\n";
+/// The first line until release 0.1.7. Such a pack has the same layout, and only lacks later fields of the head.
+const FIRST_LINE_OF_FORMAT_1: &str = "{\"raftbox_pack\":1}\n";
 /// The most bytes of a pack, unpacked.
 const BYTES_MAX: usize = 2 << 30;
 
@@ -46,9 +48,10 @@ pub fn encode(head: &impl Serialize, parts: &[&[u8]]) -> serde_json::Result<Vec<
 /// Returns the head and the parts of a pack.
 ///
 /// # Errors
-/// If the bytes are no complete pack of this version.
+/// If the bytes are no complete pack of this or an earlier version.
 pub fn decode<Head: DeserializeOwned>(bytes: &[u8]) -> Result<(Head, Vec<Vec<u8>>), Unreadable> {
-    let compressed = bytes.strip_prefix(FIRST_LINE.as_bytes()).ok_or(Unreadable::Newer)?;
+    let after_line = |line: &str| bytes.strip_prefix(line.as_bytes());
+    let compressed = after_line(FIRST_LINE).or(after_line(FIRST_LINE_OF_FORMAT_1)).ok_or(Unreadable::Newer)?;
     let unpacked = gzip::unpack(compressed, BYTES_MAX).ok_or(Unreadable::Damaged)?;
     let line = unpacked.split(|byte| *byte == b'\n').next().unwrap_or_default();
     let (head, sizes): (Head, Vec<usize>) = serde_json::from_slice(line).map_err(|_| Unreadable::Newer)?;

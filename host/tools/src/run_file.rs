@@ -33,7 +33,7 @@ use xxhash_rust::xxh3::Xxh3;
 pub const MARK: &str = "{\"raftbox_run\":";
 
 /// The version of the format that raftbox writes. It also reads older versions.
-pub const FORMAT: u32 = 6;
+pub const FORMAT: u32 = 7;
 
 /// The maximum size of a guest in a run file, in bytes.
 const GUEST_MAX: usize = 64 << 20;

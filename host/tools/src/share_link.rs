@@ -39,7 +39,7 @@ use raftbox_scenario::{has_all_required_fields, strip};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The version of the format that raftbox writes, which is the first byte of a link. It also reads older versions.
-pub const FORMAT: u8 = 6;
+pub const FORMAT: u8 = 7;
 
 /// The maximum number of characters in a link.
 pub const LETTERS_MAX: usize = 256 << 10;

@@ -19,8 +19,10 @@ impl Version {
     pub const V0_1_6: Self = Self(4);
     /// The machine of release 0.1.7.
     pub const V0_1_7: Self = Self(5);
+    /// The machine of release 0.1.8.
+    pub const V0_1_8: Self = Self(6);
     /// The machine of new runs.
-    pub const CURRENT: Self = Self::V0_1_7;
+    pub const CURRENT: Self = Self::V0_1_8;
 }
 
 impl Default for Version {

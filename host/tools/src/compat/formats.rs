@@ -9,9 +9,10 @@
 //! | 3 | 0.1.2 | clients follow every redirect at once |
 //! | 4 | 0.1.3 and 0.1.4 | walks interrupt no snapshots or requests |
 //! | 5 | 0.1.5 and 0.1.6 | `core` can bring about a fault that is switched off |
-//! | 6 | since 0.1.7 | |
+//! | 6 | 0.1.7 | it lacks the later keys of programs, and has the same identity as format 7 |
+//! | 7 | since 0.1.8 | |
 //!
-//! The formats 2 to 6 have one layout. They differ only in the *identity*, the bytes with which a run's digest starts.
+//! The formats 2 to 7 have one layout. They differ only in the *identity*, the bytes with which a run's digest starts.
 //! `compat/formats.rs` in `raftbox-scenario` has the identity of each format.
 //!
 //! A *walk* is a run of random large steps, such as "S2 wins an election". With the key `faults.core`, only a majority

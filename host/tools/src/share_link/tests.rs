@@ -194,7 +194,7 @@ fn each_invalid_link_has_its_own_message() {
     };
     // The first byte is the number of the format.
     let newer = edited(|bytes| bytes[0] = 9);
-    assert_eq!(error_of(&newer), "this link has format 9, and this raftbox reads formats 1 to 6; use a newer raftbox");
+    assert_eq!(error_of(&newer), "this link has format 9, and this raftbox reads formats 1 to 7; use a newer raftbox");
     let unknown = "open the link with the raftbox that made it";
     assert!(error_of(&edited(|bytes| bytes.push(0))).ends_with(unknown));
 
