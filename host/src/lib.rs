@@ -76,6 +76,8 @@ mod compilers;
 mod debug;
 #[cfg(feature = "run")]
 mod environment;
+#[cfg(feature = "run")]
+mod gitignore;
 #[cfg(feature = "cli")]
 mod init;
 #[cfg(feature = "run")]
