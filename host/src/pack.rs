@@ -51,7 +51,7 @@ pub(crate) fn check(file: &Path) -> Result<(), Error> {
 
 fn write(file: &Path, head: &Head, parts: &[&[u8]]) -> Result<u64, Error> {
     let bytes = pack_file::encode(head, parts).map_err(|error| wrong(format!("--pack: {error}")))?;
-    files::write_new("--pack", file, &bytes)
+    files::write_private("--pack", file, &bytes)
 }
 
 pub(crate) fn damaged_error(file: &Path) -> Error {

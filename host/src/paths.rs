@@ -1,5 +1,7 @@
 //! Converts between the forms of a path, and tells the path of a scenario from the name of a built-in one.
 
+pub(crate) use raftbox_tools::files::folder_of;
+
 use std::path::{Component, Path, PathBuf};
 
 /// Whether a name on the command line is that of a file, and not of a built-in scenario.
@@ -14,11 +16,6 @@ pub(crate) fn is_scenario_file(name: &str) -> bool {
 /// Returns the file in a name such as `cluster.toml:VARIANT`.
 pub(crate) fn without_variant(name: &str) -> &Path {
     Path::new(name.find(".toml:").map_or(name, |start| &name[..start + ".toml".len()]))
-}
-
-/// Returns the folder of a file. That of a bare name is `.`.
-pub(crate) fn folder_of(file: &Path) -> &Path {
-    file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 /// Returns an absolute path without `..` and links in its folders. A file keeps its name, and need not exist.

@@ -15,6 +15,7 @@ mod library;
 mod links;
 mod measure;
 mod odd_calls;
+mod outputs;
 mod programs;
 mod real_logs;
 mod scope;

@@ -13,7 +13,7 @@ use raftbox_explain::failure::FailureAccount;
 use raftbox_scenario::judgement::{Failure, first_breach};
 use raftbox_sim::bug;
 use raftbox_tools::error::wrong;
-use raftbox_tools::files;
+use raftbox_tools::files::{self, Sealed};
 use raftbox_tools::hunt::{self, DETERMINISM, cores, judge};
 use raftbox_tools::shrink::{Progress, told};
 use std::ops::Range;
@@ -218,8 +218,7 @@ impl Cluster {
     pub fn shrink(&self, seed: u64, file: impl AsRef<Path>) -> Result<Option<String>, Error> {
         self.with_seed(seed, |built| {
             let file = file.as_ref();
-            // An earlier shrunk scenario may be overwritten. It is recognised by this text.
-            files::check_new("shrink", file, "# It violates ", "shrunk scenario")?;
+            Sealed::SCENARIO.check("shrink", file)?;
 
             let header = built.header(seed);
             let never_interrupted = AtomicBool::new(false);
@@ -232,7 +231,7 @@ impl Cluster {
             shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
             // `told` formats the shrunk run as a scenario file with this title.
             let text = told(&shrunk, &format!("Shrunk from {}, seed {seed}.", self.name));
-            files::write_new("shrink", file, text.as_bytes()).map(|_| Some(text))
+            Sealed::SCENARIO.write("shrink", file, &text).map(Some)
         })
     }
 

@@ -8,6 +8,7 @@
 //! | `project` | finds the code that a bare `test` runs |
 //! | `plan`, `script_link`, `sharing` | read a run from a scenario or a link, and make links |
 //! | `watch`, `inspection`, `single_run` | run one seed, find the states of its nodes, and explain its failures |
+//! | `outputs` | checks that the files of a search can be written |
 //! | `seeds`, `progress` | run many seeds, and follow them |
 //! | `explainer`, `cached_accounts` | find the events that led to a failure, and keep them for `show` |
 //! | `shrinking`, `shrink_test` | reduce a failure of a cluster, or of a test |
@@ -27,6 +28,7 @@ pub(crate) mod inspection;
 pub(crate) mod last_events;
 pub(crate) mod last_failure;
 pub(crate) mod last_test;
+pub(crate) mod outputs;
 pub(crate) mod plan;
 pub(crate) mod progress;
 pub(crate) mod project;

@@ -116,9 +116,14 @@ pub(crate) struct HtmlWriter<'a> {
 }
 
 impl<'a> HtmlWriter<'a> {
+    /// Checks that `file` can be written.
+    pub(crate) fn check(file: &Path) -> Result<(), Error> {
+        files::check_new("--html", file, SIGNATURE, "page by raftbox")
+    }
+
     /// Checks that `file` can be written, and finds the page. The first build of the page takes minutes.
     pub(crate) fn prepare(file: &'a Path, environment: &'a Environment) -> Result<Self, Error> {
-        files::check_new("--html", file, SIGNATURE, "page by raftbox")?;
+        Self::check(file)?;
         let page_folder = assets::find_or_build_page(environment, &mut io::stderr())?;
         Ok(Self { file, page_folder, environment })
     }

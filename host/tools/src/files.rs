@@ -1,10 +1,21 @@
 //! Reads and writes the files that the user names on the command line: scenarios, run files and histories.
 //!
-//! Each error names its file, and says what to do. raftbox overwrites only files that it wrote itself. It knows those
-//! by their *mark*, the fixed bytes with which each kind of file starts. The `check_` functions test that before a run,
-//! so that no long search ends with a file that it cannot save.
+//! Each error names its file, and says what to do. A *mark* is the fixed bytes with which each file of a kind starts.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `output` | checks and writes all outputs |
+//! | `sealed` | protects the texts that people go on editing |
+
+mod output;
+mod sealed;
 
 pub use crate::compat::formats::CLUSTER_MARK;
+pub use output::{
+    Created, all_written, check_creatable, check_folder, check_new, check_unedited, create, folder_of, unwritten,
+    write_new, write_private,
+};
+pub use sealed::Sealed;
 
 use crate::error::{Error, wrong};
 use crate::run_file::{MARK, RunFile};
@@ -164,17 +175,7 @@ pub fn check_history(file: &Path) -> Result<(), Error> {
     let is_ours = |head: &[u8]| {
         head.starts_with(PRINTED_MARK.as_bytes()) || is_written_by_raftbox(&String::from_utf8_lossy(head))
     };
-    check_replaceable("--history", file, is_ours, "history by raftbox")
-}
-
-/// Checks whether a file can be written. It must not exist, or must start with `mark`, as all files of this kind do.
-pub fn check_new(flag: &str, file: &Path, mark: &str, what: &str) -> Result<(), Error> {
-    check_replaceable(flag, file, |head| head.starts_with(mark.as_bytes()), what)
-}
-
-/// Does the same as [`check_new`] for a kind of text to which users can add their own. `is_ours` gets all of it.
-pub fn check_unedited(flag: &str, file: &Path, is_ours: fn(&str) -> bool, what: &str) -> Result<(), Error> {
-    check_replaceable(flag, file, |_head| fs::read_to_string(file).is_ok_and(|text| is_ours(&text)), what)
+    output::check_replaceable("--history", file, is_ours, "history by raftbox")
 }
 
 /// The number of bytes at the start of a file that show which program wrote it.
@@ -192,68 +193,9 @@ fn head(file: &Path) -> io::Result<Vec<u8>> {
     Ok(head)
 }
 
-fn check_replaceable(flag: &str, file: &Path, is_ours: impl Fn(&[u8]) -> bool, what: &str) -> Result<(), Error> {
-    let name = file.display();
-    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    if !folder.is_dir() {
-        return Err(wrong(format!("{flag} {name}: there is no folder {}; create it first", folder.display())));
-    }
-    if file.is_dir() {
-        return Err(wrong(format!("{flag} {name}: this is a folder; give the name of a file in it")));
-    }
-    if is_device(file) {
-        return Ok(());
-    }
-    match head(file) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
-        Err(error) => Err(wrong(format!("{flag} {name}: cannot read the existing file: {error}"))),
-        // `mktemp` creates empty files.
-        Ok(head) if head.is_empty() || is_ours(&head) => Ok(()),
-        Ok(_) => {
-            Err(wrong(format!("{flag} {name}: this file exists, and is not a {what}; remove it, or use another name")))
-        }
-    }
-}
-
 /// Writes a run file, and returns its size.
 pub fn write_run(file: &Path, run: &RunFile) -> Result<u64, Error> {
-    write_new("--out", file, &run.write())
-}
-
-/// Writes a temporary file and renames it, so other programs never read an incomplete file. Returns the number of
-/// bytes. `flag` is the option that named the file, for errors.
-pub fn write_new(flag: &str, file: &Path, bytes: &[u8]) -> Result<u64, Error> {
-    // The process ID is not unique among machines that share a folder, so the temporary name also has a hash of the
-    // content.
-    let content_hash = xxhash_rust::xxh3::xxh3_64(bytes);
-    let temporary = file.with_file_name(format!(".raftbox.{}.{content_hash:x}.tmp", std::process::id()));
-    let written = if is_device(file) {
-        fs::write(file, bytes)
-    } else {
-        fs::write(&temporary, bytes).and_then(|()| fs::rename(&temporary, file))
-    };
-    written.map_err(|error| {
-        drop(fs::remove_file(&temporary));
-        unwritten(flag, file, &error)
-    })?;
-    Ok(bytes.len() as u64)
-}
-
-/// The error for a file that cannot be written.
-pub fn unwritten(flag: &str, file: &Path, error: &io::Error) -> Error {
-    Error::File(format!("{flag} {}: cannot write this file: {error}", file.display()))
-}
-
-/// Returns the error of several results, if there is one. It names every file that could not be written.
-pub fn all_written(results: impl IntoIterator<Item = Result<(), Error>>) -> Result<(), Error> {
-    let mut unwritten = Vec::new();
-    for result in results {
-        match result {
-            Err(Error::File(files)) => unwritten.push(files),
-            other => other?,
-        }
-    }
-    if unwritten.is_empty() { Ok(()) } else { Err(Error::File(unwritten.join("\n"))) }
+    write_private("--out", file, &run.write())
 }
 
 #[cfg(test)]

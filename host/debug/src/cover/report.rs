@@ -91,9 +91,21 @@ impl CoveredFile {
 
 impl Coverage {
     /// The start of each text of [`to_lcov`](Self::to_lcov).
-    pub const LCOV_MARK: &str = "TN:";
-    /// The start of each profile of Go.
-    pub const GO_MARK: &str = "mode: ";
+    pub const LCOV_MARK: &str = "TN:raftbox\n";
+    /// The first line of each text of [`to_go_profile`](Self::to_go_profile).
+    const GO_MODE: &str = "mode: set\n";
+
+    /// Whether [`to_go_profile`](Self::to_go_profile) has written a text.
+    ///
+    /// Go's format has no room for a mark. But the blocks of `go test` are never all whole single lines.
+    #[must_use]
+    pub fn is_own_go_profile(text: &str) -> bool {
+        let is_whole_line = |block: &str| {
+            let span = block.rsplit_once(':').and_then(|(_file, span)| span.split_once(".1,"));
+            span.is_some_and(|(line, end)| end.starts_with(&format!("{line}.")))
+        };
+        text.strip_prefix(Self::GO_MODE).is_some_and(|blocks| blocks.lines().all(is_whole_line))
+    }
 
     /// Returns the number of lines that have run, and that of all lines.
     #[must_use]
@@ -131,7 +143,7 @@ impl Coverage {
     /// Returns a tracefile of lcov. Each count is 0 or 1.
     #[must_use]
     pub fn to_lcov(&self) -> String {
-        let mut text = format!("{}\n", Self::LCOV_MARK);
+        let mut text = Self::LCOV_MARK.to_owned();
         for (path, file) in &self.0 {
             text += &format!("SF:{}\n", path.display());
 
@@ -160,7 +172,7 @@ impl Coverage {
     /// Returns a profile for `go tool cover`. Each line is a block with one statement.
     #[must_use]
     pub fn to_go_profile(&self) -> String {
-        let mut text = format!("{}set\n", Self::GO_MARK);
+        let mut text = Self::GO_MODE.to_owned();
         for file in self.0.values() {
             for (number, has_run) in file.lines() {
                 let end = file.text.get(number as usize - 1).map_or(0, String::len) + 1;
@@ -207,7 +219,8 @@ mod tests {
     fn both_formats_have_the_same_lines() {
         let functions = "FN:1,put\nFNDA:1,put\nFN:4,get\nFNDA:0,get\nFN:5,unused\nFNDA:0,unused\nFNF:3\nFNH:1\n";
         let lines = "DA:1,1\nDA:2,0\nDA:4,0\nDA:5,0\nLF:4\nLH:1\n";
-        assert_eq!(example().to_lcov(), format!("TN:\nSF:/kv/a.go\n{functions}{lines}end_of_record\n"));
+        assert!(Coverage::is_own_go_profile(&example().to_go_profile()));
+        assert_eq!(example().to_lcov(), format!("TN:raftbox\nSF:/kv/a.go\n{functions}{lines}end_of_record\n"));
         assert_eq!(
             example().to_go_profile(),
             "mode: set\nkv/a.go:1.1,1.5 1 1\nkv/a.go:2.1,2.5 1 0\nkv/a.go:4.1,4.5 1 0\nkv/a.go:5.1,5.5 1 0\n"

@@ -17,7 +17,6 @@ use crate::init::calm_run::CalmRun;
 use crate::init::packages::required_raft_library;
 use crate::init::text::{ClusterText, line_of_missing_requests};
 use crate::init::workflow::{self, Workflow};
-use crate::paths::folder_of;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use std::fs;
@@ -69,7 +68,7 @@ fn write_cluster_file(args: &Args, environment: &Environment, out: &mut dyn Writ
     let draft = Draft::of_current_folder(args.compose.as_deref())?;
     drop(progress);
     let file = ClusterText::of(&draft);
-    write_new(path, &file.text())?;
+    files::create("init", path, file.text().as_bytes())?.keep();
 
     init::print_draft(&draft, CLUSTER_FILE, environment, out)?;
 
@@ -86,15 +85,7 @@ fn write_workflow(environment: &Environment, out: &mut dyn Write) -> Result<Opti
         print_row("unchanged", &format!("{} exists already", path.display()), environment.width, out)?;
         return Ok(None);
     }
-    write_new(&path, &text)?;
+    files::create("init", &path, text.as_bytes())?.keep();
     print_row("wrote", &path.to_string_lossy(), environment.width, out)?;
     Ok(Some(MarkedLine { file: path, line: marked_line, text: workflow::QUESTION.into() }))
-}
-
-fn write_new(path: &Path, text: &str) -> Result<(), Error> {
-    let write = || {
-        fs::create_dir_all(folder_of(path))?;
-        fs::File::create_new(path)?.write_all(text.as_bytes())
-    };
-    write().map_err(|error| files::unwritten("init", path, &error))
 }

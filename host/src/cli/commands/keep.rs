@@ -22,14 +22,11 @@ use crate::cli::results::last_failure::FailureKind;
 use crate::cli::work::last_failure;
 use crate::cli::{exit_code, interrupts};
 use crate::environment::Environment;
-use crate::paths::folder_of;
 use draft::{Draft, Ending, Keeping};
 use raftbox_event::printable;
 use raftbox_scenario::kept::Kept;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
-
-use std::fs;
 use std::io::Write;
 use std::path::Path;
 
@@ -72,10 +69,7 @@ fn check_out(file: &Path) -> Result<(), Error> {
     if file.extension().is_none_or(|extension| extension != "toml") {
         return Err(wrong(format!("--out {}: expected a name that ends with .toml", file.display())));
     }
-    if file.exists() {
-        return Err(wrong(format!("--out {}: this file exists; remove it, or use another name", file.display())));
-    }
-    Ok(())
+    files::check_creatable("--out", file)
 }
 
 /// Writes a draft, if it fails often enough.
@@ -91,15 +85,13 @@ fn finish(keeping: &Keeping<'_>, draft: Draft, out: &mut dyn Write) -> Result<u8
     let property = &keeping.failure.property;
     let kept = Kept { property: property.clone(), seeds, ..kept };
     let comment = keep::file_comment(&measured.rate, seeds);
-    write_file(&path, &format!("{own_scenario}{comment}\n{}", kept.to_toml()))?;
+    let text = format!("{own_scenario}{comment}\n{}", kept.to_toml());
 
+    let created = files::create("keep", &path, text.as_bytes())?;
     if !kept.is_of_test() {
-        let result = cluster::check_file(keeping, &path, failing_seed);
-        if result.is_err() {
-            drop(fs::remove_file(&path));
-        }
-        result?;
+        cluster::check_file(keeping, &path, failing_seed)?;
     }
+    created.keep();
 
     keep::print_kept_file(&path, &kept, &description, &measured, keeping.environment, out)?;
     Ok(exit_code::SUCCESS)
@@ -109,12 +101,4 @@ fn finish(keeping: &Keeping<'_>, draft: Draft, out: &mut dyn Write) -> Result<u8
 fn refuse(keeping: &Keeping<'_>, reason: &str, out: &mut dyn Write) -> Result<u8, Error> {
     keep::print_refusal(reason, keeping.environment, out)?;
     Ok(exit_code::NO_RESULT)
-}
-
-fn write_file(path: &Path, text: &str) -> Result<(), Error> {
-    let write = || {
-        fs::create_dir_all(folder_of(path))?;
-        fs::File::create_new(path)?.write_all(text.as_bytes())
-    };
-    write().map_err(|error| files::unwritten("keep", path, &error))
 }

@@ -14,7 +14,7 @@ use crate::cluster::scripts::is_script;
 use raftbox_guest_build::{abi_manifest, lock_file};
 use raftbox_guest_bytes::ABI;
 use raftbox_tools::error::wrong;
-use std::fs;
+use raftbox_tools::files::Created;
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
@@ -51,7 +51,7 @@ pub(crate) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
             _ => new::print_cluster(folder, out)?,
         }
     } else if args.script {
-        create_script(folder)?;
+        create(folder, SCRIPT_FILES)?;
         new::print_script(folder, out)?;
     } else {
         create_crate(folder)?;
@@ -64,36 +64,20 @@ pub(crate) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
 }
 
 fn create_cluster(folder: &Path, servers: Servers) -> Result<(), Error> {
-    create_new_folder(folder)?;
-    for (path, text) in server_files(servers) {
-        // The repository stores `Cargo.toml` as `manifest.toml`, so that cargo does not take it for a package.
-        write(folder, &path.replace("manifest.", "Cargo."), text)?;
-    }
-    Ok(())
-}
-
-fn create_script(folder: &Path) -> Result<(), Error> {
-    create_new_folder(folder)?;
-    for (path, text) in SCRIPT_FILES {
-        write(folder, path, text)?;
-    }
-    Ok(())
+    // The repository stores `Cargo.toml` as `manifest.toml`, so that cargo does not take it for a package.
+    create(folder, server_files(servers).iter().map(|(path, text)| (path.replace("manifest.", "Cargo."), text)))
 }
 
 fn create_crate(folder: &Path) -> Result<(), Error> {
     let name = crate_name(folder)?;
-    create_new_folder(folder)?;
 
-    for (path, text) in CRATE_FILES {
-        write(folder, path, &text.replace("NAME", name))?;
-    }
-    write(folder, "Cargo.lock", &lock_file(name, "0.1.0"))?;
-
-    write(folder, "raftbox-abi/Cargo.toml", &abi_manifest())?;
+    let mut files = Vec::from_iter(CRATE_FILES.map(|(path, text)| (path.to_owned(), text.replace("NAME", name))));
+    files.push(("Cargo.lock".into(), lock_file(name, "0.1.0")));
+    files.push(("raftbox-abi/Cargo.toml".into(), abi_manifest()));
     for (path, text) in ABI {
-        write(folder, &format!("raftbox-abi/src/{path}"), text)?;
+        files.push((format!("raftbox-abi/src/{path}"), String::from(*text)));
     }
-    Ok(())
+    create(folder, files)
 }
 
 /// Returns the name of the crate in this folder.
@@ -112,25 +96,22 @@ fn crate_name(folder: &Path) -> Result<&str, Error> {
     Ok(name)
 }
 
-/// Creates a folder that does not exist yet.
-fn create_new_folder(folder: &Path) -> Result<(), Error> {
-    let parent = folder.parent().unwrap_or(Path::new(""));
-    fs::create_dir_all(parent).map_err(|error| creation_error(folder, &error))?;
-
-    fs::create_dir(folder).map_err(|error| match error.kind() {
+/// Creates a folder that does not exist yet, with texts by their paths in it. After a failure, none of them is left.
+fn create(folder: &Path, files: impl IntoIterator<Item = (impl AsRef<Path>, impl AsRef<[u8]>)>) -> Result<(), Error> {
+    let mut created = Created::default();
+    created.folder(folder).map_err(|error| match error.kind() {
         ErrorKind::AlreadyExists if folder == Path::new(".") => {
             wrong("`raftbox new` needs a new folder; for the servers in this one, run `raftbox init`")
         }
         ErrorKind::AlreadyExists => wrong(format!("{}: this exists already; choose another name", folder.display())),
         _ => creation_error(folder, &error),
-    })
-}
+    })?;
 
-/// Writes a file below a folder, and creates the folders between them.
-fn write(folder: &Path, path: &str, text: &str) -> Result<(), Error> {
-    let file = folder.join(path);
-    let result = fs::create_dir_all(file.parent().unwrap_or(folder)).and_then(|()| fs::write(&file, text));
-    result.map_err(|error| creation_error(folder, &error))
+    for (path, text) in files {
+        created.file(&folder.join(path), text.as_ref()).map_err(|error| creation_error(folder, &error))?;
+    }
+    created.keep();
+    Ok(())
 }
 
 fn creation_error(folder: &Path, error: &io::Error) -> Error {

@@ -24,12 +24,13 @@ use crate::cli::output::cost::SeedLength;
 use crate::cli::output::deferred::{DeferredErrors, output_if};
 use crate::cli::output::paint::format_thousands;
 use crate::cli::output::search_printer::SearchPrinter;
-use crate::cli::output::{bug_report, hints, json, junit, measure, search};
+use crate::cli::output::{hints, json, junit, search};
 use crate::cli::results::conclusion;
 use crate::cli::work::explainer::Explainer;
+use crate::cli::work::outputs::Outputs;
 use crate::cli::work::run_files::OutputFiles;
+use crate::cli::work::seeds;
 use crate::cli::work::single_run::{PrintedRun, run_and_print_seed};
-use crate::cli::work::{harm, seeds};
 use crate::cli::{exit_code, interrupts};
 use crate::cluster::{Built, Recipe};
 use crate::debug::cover::CountedCluster;
@@ -39,7 +40,7 @@ use finished::{FinishedSearch, inherited_variables};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::search::About;
-use request::ClusterSearch;
+use request::{ClusterSearch, Destination};
 use std::io::Write;
 use std::ops::Range;
 use std::path::Path;
@@ -57,16 +58,20 @@ pub(crate) fn run(
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     // Refuse wrong flags before the build, which can take minutes.
-    let execution = &seeds::prepare(request.execution, request.seeds.as_ref().unwrap_or(&PLACEHOLDER_SEEDS), err)?;
-    if let Some(destination) = request.shrink {
-        shrink::check_file(destination)?;
-    }
-    if let Some(file) = request.harm_file {
-        harm::check(file)?;
-    }
-    bug_report::check_files(request.bug_report)?;
+    let execution = &seeds::prepare(request.execution, request.seeds.as_ref().unwrap_or(&PLACEHOLDER_SEEDS), err);
     let measuring = &request.measuring.for_shard(execution.shard());
-    measure::check_files(measuring)?;
+    let outputs = Outputs {
+        execution: Some(execution),
+        paths: Some(request.paths),
+        bug_report: Some(request.bug_report),
+        measuring: Some(measuring),
+        shrink: if let Some(Destination::File(file)) = request.shrink { Some(file) } else { None },
+        harm: request.harm_file,
+        svg: None,
+        save_files: request.files_folder,
+    };
+    outputs.check()?;
+
     if let Some(comparison) = request.comparison {
         request.check_comparison()?;
         return comparison::run(comparison, &ClusterSearch { execution, measuring, ..request }, environment, out, err);

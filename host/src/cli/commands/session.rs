@@ -22,6 +22,7 @@ use crate::cli::output::{brief, course, junit, search};
 use crate::cli::results::conclusion::{self, any_command_lacks_tests, ran_no_test};
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
 use crate::cli::work::cover_tests::TestCoverage;
+use crate::cli::work::outputs::Outputs;
 use crate::cli::work::{self, last_failure, saved_files, seeds, shrink_test};
 use crate::environment::{ENDS_SEEDS, Environment, quoted};
 use crate::test::judge::WHOLE_PROGRAM;
@@ -86,8 +87,14 @@ impl<'a> Session<'a> {
         environment: &'a Environment,
         err: &mut dyn Write,
     ) -> Result<Self, Error> {
-        let execution = seeds::prepare(&options.execution, &options.seed_range(), err)?;
-        shrink_test::check_file(shrink)?;
+        let execution = seeds::prepare(&options.execution, &options.seed_range(), err);
+        let outputs = Outputs {
+            execution: Some(&execution),
+            svg: shrink.svg.as_deref(),
+            save_files: options.save_files.as_deref(),
+            ..Outputs::default()
+        };
+        outputs.check()?;
 
         let mut coverage = TestCoverage::default();
         if let Some(file) = seeds::cover_file(&execution)? {

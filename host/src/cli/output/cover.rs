@@ -52,8 +52,10 @@ impl CoverFile {
 
     fn checked(self) -> Result<Self, Error> {
         match self.format {
-            Format::Lcov => files::check_new(self.flag, &self.path, Coverage::LCOV_MARK, "tracefile of lcov")?,
-            Format::GoProfile => files::check_new(self.flag, &self.path, Coverage::GO_MARK, "profile of Go")?,
+            Format::Lcov => files::check_new(self.flag, &self.path, Coverage::LCOV_MARK, "tracefile by raftbox")?,
+            Format::GoProfile => {
+                files::check_unedited(self.flag, &self.path, Coverage::is_own_go_profile, "profile by raftbox")?;
+            }
         }
         Ok(self)
     }

@@ -19,10 +19,13 @@ use crate::{Error, Summary};
 use quick_junit::{Report, TestSuite};
 use raftbox_tools::files;
 
+/// The start of every report.
+const MARK: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"raftbox ";
+
 /// Checks before the first seed whether the report can be written.
 pub(crate) fn check_file(reports: &ReportOptions) -> Result<(), Error> {
     if let Some(file) = &reports.junit {
-        files::check_new("--junit", file, "<?xml", "JUnit report")?;
+        files::check_new("--junit", file, MARK, "JUnit report by raftbox")?;
     }
     Ok(())
 }

@@ -16,18 +16,11 @@ use crate::environment::quoted;
 use crate::{Error, Summary};
 use raftbox_check::Breach;
 use raftbox_event::printable;
-use raftbox_scenario::SHRUNK_MARK;
 use raftbox_scenario::plan::Header;
-use raftbox_tools::files;
 use raftbox_tools::harm::Harm;
 use raftbox_tools::hunt::judge;
 use std::io::Write;
 use std::path::Path;
-
-/// Checks before the search whether the result can be written.
-pub(crate) fn check(file: &Path) -> Result<(), Error> {
-    files::check_new("--harm", file, SHRUNK_MARK, "cluster with aimed faults")
-}
 
 /// Searches for harm after the first broken rule of each seed, and writes the first run that has some.
 pub(crate) fn write(

@@ -33,7 +33,7 @@ pub(crate) struct OutputFiles<'a> {
 
 impl<'a> OutputFiles<'a> {
     /// Checks before the run whether the files can be written.
-    pub(crate) fn prepare(paths: &'a OutputPaths, environment: &'a Environment) -> Result<Self, Error> {
+    pub(crate) fn check(paths: &OutputPaths) -> Result<(), Error> {
         if let Some(file) = &paths.out {
             files::check_out(file)?;
         }
@@ -43,7 +43,12 @@ impl<'a> OutputFiles<'a> {
         if let Some(file) = &paths.perfetto {
             files::check_new("--perfetto", file, perfetto::MARK, "trace by raftbox")?;
         }
+        paths.html.as_deref().map_or(Ok(()), HtmlWriter::check)
+    }
 
+    /// Checks the files, and finds the web app if one of them needs it.
+    pub(crate) fn prepare(paths: &'a OutputPaths, environment: &'a Environment) -> Result<Self, Error> {
+        Self::check(paths)?;
         Ok(Self {
             run_file: paths.out.as_deref(),
             history: paths.history.as_deref(),

@@ -9,8 +9,7 @@ use crate::cli::output::deferred::output_if;
 use crate::cli::output::json;
 use raftbox_event::printable;
 use raftbox_programs::WrittenFile;
-use raftbox_tools::files;
-use std::fs;
+use raftbox_tools::files::{self, Created};
 use std::io::{self, Write};
 use std::path::{Component, Path, PathBuf};
 
@@ -38,12 +37,15 @@ pub(crate) fn save(
     }
 
     let to_error = |error| files::unwritten("--save-files", folder, &error);
-    let seed_folder = create_seed_folder(folder, seed).map_err(to_error)?;
+    let mut created = Created::default();
+    let seed_folder = create_seed_folder(&mut created, folder, seed).map_err(to_error)?;
     let mut paths = Vec::new();
     for file in &written_files {
-        let path = write(&seed_folder, file).map_err(to_error)?;
+        let path = path_below(&seed_folder, file);
+        created.file(&path, &file.bytes).map_err(to_error)?;
         paths.push(path.to_string_lossy().into_owned());
     }
+    created.keep();
 
     if is_text {
         Ok(print_paths(seed, &seed_folder, &paths, out)?)
@@ -53,14 +55,12 @@ pub(crate) fn save(
 }
 
 /// Creates a folder for a seed. It never uses one that exists: `seed-7` is followed by `seed-7.2`.
-fn create_seed_folder(parent: &Path, seed: u64) -> io::Result<PathBuf> {
-    fs::create_dir_all(parent)?;
-
+fn create_seed_folder(created: &mut Created, parent: &Path, seed: u64) -> io::Result<PathBuf> {
     let mut folder = parent.join(format!("seed-{seed}"));
     for number in 2.. {
-        match fs::create_dir(&folder) {
+        match created.folder(&folder) {
             Ok(()) => break,
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists && parent.is_dir() => {
                 folder = parent.join(format!("seed-{seed}.{number}"));
             }
             Err(error) => return Err(error),
@@ -69,15 +69,11 @@ fn create_seed_folder(parent: &Path, seed: u64) -> io::Result<PathBuf> {
     Ok(folder)
 }
 
-/// Writes a file below a folder. The root and each `..` of its path are dropped, so it cannot end up outside.
-fn write(folder: &Path, WrittenFile { path, bytes, is_removed }: &WrittenFile) -> io::Result<PathBuf> {
+/// Returns the place of a file in a folder. The root and each `..` of its path are dropped, so it cannot end up outside.
+fn path_below(folder: &Path, WrittenFile { path, is_removed, .. }: &WrittenFile) -> PathBuf {
     let names = Path::new(path).components().filter(|part| matches!(part, Component::Normal(_)));
     let root = if *is_removed { folder.join("removed") } else { folder.to_owned() };
-    let file = root.join(PathBuf::from_iter(names));
-
-    fs::create_dir_all(file.parent().unwrap_or(folder))?;
-    fs::write(&file, bytes)?;
-    Ok(file)
+    root.join(PathBuf::from_iter(names))
 }
 
 fn print_paths(seed: u64, folder: &Path, paths: &[String], out: &mut dyn Write) -> io::Result<()> {

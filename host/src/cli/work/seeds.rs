@@ -7,9 +7,8 @@ use super::progress::Progress;
 use crate::cli::arguments::execution::Execution;
 use crate::cli::output::cover::CoverFile;
 use crate::cli::output::deferred::DeferredErrors;
-use crate::cli::output::junit;
 use crate::cli::output::search_printer::SearchPrinter;
-use crate::{Error, Search, Summary, pack};
+use crate::{Error, Search, Summary};
 use raftbox_event::units::Span;
 use raftbox_tools::files;
 use raftbox_tools::search::{About, Searchable, record_search_without_program, shard};
@@ -17,8 +16,8 @@ use std::io::Write;
 use std::ops::Range;
 use std::time::Duration;
 
-/// Returns the options with the shard of this process, and checks before the build that the files can be written.
-pub(crate) fn prepare(execution: &Execution, seeds: &Range<u64>, err: &mut dyn Write) -> Result<Execution, Error> {
+/// Returns the options with the shard of this process.
+pub(crate) fn prepare(execution: &Execution, seeds: &Range<u64>, err: &mut dyn Write) -> Execution {
     let shard = execution.shard.unwrap_or_else(|| shard::of_this_process(seeds, err));
     let mut prepared = Execution { shard: Some(shard), ..execution.clone() };
 
@@ -26,13 +25,7 @@ pub(crate) fn prepare(execution: &Execution, seeds: &Range<u64>, err: &mut dyn W
     for file in [&mut prepared.ledger, &mut prepared.cover, &mut prepared.reports.junit].into_iter().flatten() {
         *file = shard::fill(file, shard);
     }
-
-    junit::check_file(&prepared.reports)?;
-    cover_file(&prepared)?;
-    if let Some(file) = &prepared.pack {
-        pack::check(file)?;
-    }
-    Ok(prepared)
+    prepared
 }
 
 /// Returns the file of `--cover`.

@@ -6,18 +6,10 @@ use crate::Error;
 use crate::cli::arguments::program_options::ShrinkFlags;
 use crate::cli::arguments::reports::ReportOptions;
 use crate::cli::interrupts;
-use crate::cli::output::{course, lanes, shrunk_test};
+use crate::cli::output::{course, shrunk_test};
 use crate::test::{Excerpt, Runner};
 use raftbox_tools::files;
 use std::io::Write;
-
-/// Checks before the build whether the picture can be written.
-pub(crate) fn check_file(flags: &ShrinkFlags) -> Result<(), Error> {
-    match &flags.svg {
-        Some(file) => files::check_new("--svg", file, lanes::MARK, "picture by raftbox"),
-        None => Ok(()),
-    }
-}
 
 /// Shrinks the failure of a seed, if the user wants that, and prints the result.
 ///

@@ -16,9 +16,10 @@ use crate::environment::{ENDS_SEEDS, quoted};
 use raftbox_event::printable;
 use raftbox_scenario::compat::kept_releases;
 use raftbox_scenario::plan::Header;
+use raftbox_tools::files::Sealed;
 use raftbox_tools::hunt::judge;
 use raftbox_tools::shrink::{Shrunk, shrunk_header, told};
-use raftbox_tools::{files, steps};
+use raftbox_tools::steps;
 use std::path::Path;
 
 /// Shrinks a walk.
@@ -115,7 +116,5 @@ fn explain(explainer: &Explainer<'_>, header: &Header, shrunk: &Shrunk) -> Resul
 pub(crate) fn write_cluster(flag: &str, file: &Path, mut run: Shrunk, title: &str) -> Result<(), Error> {
     let folder = file.parent().unwrap_or(Path::new(""));
     run.plan.scenario.place_programs(folder)?;
-    let toml = told(&run, title);
-    files::write_new(flag, file, toml.as_bytes())?;
-    Ok(())
+    Sealed::SCENARIO.write(flag, file, &told(&run, title)).map(drop)
 }

@@ -127,12 +127,13 @@ impl LedgerContent {
     /// Reads an existing ledger, and repairs its end. `find_seeds` fails with the number of an invalid line.
     fn read_and_repair(path: &Path, find_seeds: &dyn Fn(&str) -> Result<Before, usize>) -> Result<Self, Error> {
         let text = files::read_text(path, "ledger")?;
-        let seeds = find_seeds(&text).map_err(|line| {
-            wrong(format!("--ledger {}:{line}: this line is not a ledger entry; remove it", path.display()))
-        })?;
 
         // The next entry must begin on a line of its own, in the same encoding.
         let repaired = complete_lines(&text);
+        let seeds = find_seeds(&repaired).map_err(|line| {
+            wrong(format!("--ledger {}:{line}: this line is not a ledger entry; remove it", path.display()))
+        })?;
+
         if fs::read(path).is_ok_and(|bytes| bytes != repaired.as_bytes()) {
             files::write_new("--ledger", path, repaired.as_bytes())?;
         }
@@ -336,7 +337,7 @@ fn hash_input(inputs: &dyn Inputs, path: &Path) -> String {
 fn complete_lines(text: &str) -> Cow<'_, str> {
     let last_line_start = text.rfind('\n').map_or(0, |newline| newline + 1);
     let (terminated_lines, last_line) = text.split_at(last_line_start);
-    let lacks_only_newline = !last_line.is_empty() && serde_json::from_str::<Entry>(last_line).is_ok();
+    let lacks_only_newline = !last_line.is_empty() && serde_json::from_str::<serde_json::Value>(last_line).is_ok();
     if lacks_only_newline { format!("{text}\n").into() } else { terminated_lines.into() }
 }
 

@@ -32,7 +32,7 @@ pub(crate) fn draft(keeping: &Keeping<'_>, err: &mut dyn Write) -> Result<Ending
         return Err(wrong("a kept file refers to your sources, so it cannot come from a link or a pack"));
     }
     let breach = violation_in(keeping, built, header)?.ok_or_else(|| wrong(PASSES_NOW))?;
-    let path = keeping.choose_path(project_folder(built));
+    let path = keeping.choose_path(project_folder(built))?;
 
     if built.scenario.faults.walk
         && let Some(ending) = draft_large_steps(keeping, built, header, &path, err)?

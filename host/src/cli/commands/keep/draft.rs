@@ -11,6 +11,7 @@ use crate::environment::Environment;
 use crate::kept::FOLDER;
 use crate::paths::shortest_form;
 use raftbox_scenario::kept::Kept;
+use raftbox_tools::files;
 use raftbox_tools::keep::{Limits, Measured, Stop};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -62,10 +63,10 @@ impl Ending {
 }
 
 impl Keeping<'_> {
-    /// Returns a path that no file has yet. By default it lies below `project`, where `raftbox test` looks.
-    pub(crate) fn choose_path(&self, project: &Path) -> PathBuf {
+    /// Returns a path at which a new file can be written. By default it lies below `project`, where `raftbox test` looks.
+    pub(crate) fn choose_path(&self, project: &Path) -> Result<PathBuf, Error> {
         if let Some(file) = &self.args.out {
-            return file.clone();
+            return Ok(file.clone());
         }
 
         // The name of a test can have any letters, such as the `/` of a subtest.
@@ -76,12 +77,13 @@ impl Keeping<'_> {
         let folder = shortest_form(&project.join(FOLDER));
         let mut path = folder.join(format!("{stem}.toml"));
         for number in 2.. {
-            if !path.exists() {
+            if path.symlink_metadata().is_err() {
                 break;
             }
             path = folder.join(format!("{stem}-{number}.toml"));
         }
-        path
+        files::check_creatable("keep", &path)?;
+        Ok(path)
     }
 
     /// Calls `search` with the limits of the flags, and shows its progress.

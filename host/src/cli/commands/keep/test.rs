@@ -15,7 +15,7 @@ use crate::test::{KeptSchedule, Scheduling};
 use raftbox_scenario::kept::Kept;
 use raftbox_tools::error::wrong;
 use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The flags that the keys `seeds` and `schedule` replace.
 const REPLACED_FLAGS: [&str; 8] =
@@ -31,16 +31,17 @@ pub(crate) fn draft(keeping: &Keeping<'_>, err: &mut dyn Write) -> Result<Ending
         return Err(wrong(PASSES_NOW));
     }
 
+    let project_folder = Project::find().map_or(PathBuf::from("."), |(_, folder)| folder);
+    let path = keeping.choose_path(&project_folder)?;
+
     let found =
         keeping.with_limits(RUNS_OF_OTHERS, err, |limits| runner.find_schedule(&failure.property, seed, limits));
-    Ending::of(found.map(|schedule| Some(draft_of(keeping, schedule?))))
+    Ending::of(found.map(|schedule| Some(draft_of(keeping, path, schedule?))))
 }
 
-fn draft_of(keeping: &Keeping<'_>, KeptSchedule { measured, filter }: KeptSchedule) -> Draft {
+fn draft_of(keeping: &Keeping<'_>, path: PathBuf, KeptSchedule { measured, filter }: KeptSchedule) -> Draft {
     let (overrides, measured) = split_off_candidate(measured);
     let current_folder = Path::new(".");
-    let project_folder = Project::find().map_or(current_folder.to_owned(), |(_, folder)| folder);
-    let path = keeping.choose_path(&project_folder);
 
     let schedule = overrides.settings().into_iter().map(|(key, value)| (key.replace('_', "-"), value)).collect();
     let kept = Kept {

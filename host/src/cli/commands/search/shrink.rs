@@ -13,20 +13,11 @@ use crate::cli::work::explainer::Explainer;
 use crate::cli::work::shrinking::{self, write_cluster};
 use crate::cluster::Built;
 use crate::{Error, Summary};
-use raftbox_scenario::SHRUNK_MARK;
 use raftbox_tools::files;
 use raftbox_tools::search::examples;
 use raftbox_tools::shrink::Shrunk;
 use std::io::Write;
 use std::path::Path;
-
-/// Checks before the search whether the result can be written.
-pub(crate) fn check_file(destination: Destination<'_>) -> Result<(), Error> {
-    match destination {
-        Destination::Output => Ok(()),
-        Destination::File(file) => files::check_new("--shrink", file, SHRUNK_MARK, "shrunk cluster"),
-    }
-}
 
 /// Shrinks the failures of a search.
 pub(crate) fn run(

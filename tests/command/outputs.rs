@@ -1,0 +1,85 @@
+//! Tests that no flag loses a file of the user, and that a file which cannot be written is refused before the search.
+
+use raftbox_test_support::folder::Folder;
+use std::fs;
+
+const SEARCH: &str = "cluster @servers.toml --seeds 0..2 --jobs 1";
+
+/// Flags of a search, each with a name for its file, and a file of that format from another program.
+const FLAGS: [(&str, &str, &str); 15] = [
+    ("--junit", "pom.xml", "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<project/>\n"),
+    ("--junit", "go.xml", "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"go test\"/>\n"),
+    ("--cover", "a.info", "TN:\nSF:a.rs\nDA:1,7\nend_of_record\n"),
+    ("--cover", "a.out", "mode: set\nkv/a.go:3.14,5.2 1 1\n"),
+    ("--shrink", "a.toml", "# It violates my expectations\nnodes = 3\n"),
+    ("--harm", "b.toml", "# It violates my expectations\nnodes = 3\n"),
+    ("--ledger", "a.jsonl", "{\"run\":\"morning\",\"km\":5}"),
+    ("--out", "a.run", "#!/bin/sh\n"),
+    ("--pack", "a.pack", "PACK"),
+    ("--history", "a.edn", "{:process 0, :type :invoke, :f :read}\n"),
+    ("--html", "a.html", "<!doctype html>\n<p>mine\n"),
+    ("--perfetto", "a.json", "{\"traceEvents\":[]}"),
+    ("--report", "a.md", "# Notes\n"),
+    ("--data", "a.csv", "a,b\n1,2\n"),
+    ("--plot", "plot.svg", "<svg xmlns=\"http://www.w3.org/2000/svg\"/>"),
+];
+
+#[test]
+fn no_flag_replaces_a_file_of_another_program() {
+    let folder = Folder::new();
+    for (flag, name, text) in FLAGS {
+        folder.write(name, text);
+        let (said, code) = folder.command(&format!("{SEARCH} {flag} @{name}"));
+        assert!(code == 2 && said.contains(&format!("{flag} @{name}")) && !said.contains("FAIL"), "{flag}: {said}");
+        assert_eq!(folder.read(name), text, "{flag}");
+    }
+}
+
+#[test]
+fn a_missing_folder_is_refused_before_the_first_seed() {
+    let folder = Folder::new();
+    for (flag, name, _) in FLAGS.into_iter().chain([("--save-files", "files", "")]) {
+        let (said, code) = folder.command(&format!("{SEARCH} {flag} @servers.toml/{name}"));
+        assert!(code == 2 && said.starts_with(&format!("error: {flag} @servers.toml/{name}")), "{flag}: {said}");
+    }
+}
+
+#[test]
+fn a_file_of_raftbox_is_replaced_unless_it_was_edited() {
+    let folder = Folder::new();
+    let line = format!("{SEARCH} --junit @a.xml --shrink @small.toml");
+    for _ in 0..2 {
+        let (said, code) = folder.command(&line);
+        assert_eq!(code, 1, "{said}");
+    }
+
+    let edited = folder.read("small.toml").replace("nodes = 1", "nodes = 2");
+    folder.write("small.toml", &edited);
+    let (said, code) = folder.command(&line);
+    assert!(code == 2 && said.contains("--shrink @small.toml: this file was changed"), "{said}");
+    assert_eq!(folder.read("small.toml"), edited);
+}
+
+#[test]
+#[cfg(unix)]
+fn new_run_files_and_packs_are_private_and_a_replaced_file_keeps_its_mode() {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    let folder = Folder::new();
+    let mode = |name: &str| fs::metadata(folder.path(name)).unwrap().permissions().mode() & 0o777;
+    let names = ["a.run", "a.pack", "a.xml"];
+    let write_all = || {
+        assert_eq!(folder.command(&format!("{SEARCH} --out @a.run --junit @a.xml")).1, 1);
+        assert_eq!(folder.command("cluster @servers.toml --pack @a.pack").1, 0);
+    };
+
+    write_all();
+    assert_eq!(names.map(mode), [0o600, 0o600, mode("servers.toml")]);
+
+    let chosen = [0o640, 0o666, 0o600];
+    for (name, mode) in names.into_iter().zip(chosen) {
+        fs::set_permissions(folder.path(name), fs::Permissions::from_mode(mode)).unwrap();
+    }
+    write_all();
+    assert_eq!(names.map(mode), chosen);
+}
