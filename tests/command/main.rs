@@ -16,6 +16,7 @@ mod links;
 mod measure;
 mod odd_calls;
 mod outputs;
+mod private;
 mod programs;
 mod real_logs;
 mod scope;

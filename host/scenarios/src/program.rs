@@ -85,6 +85,9 @@ pub struct Program {
     /// A table of environment variables, whose values can have placeholders.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
+    /// The variables of your shell that the program gets, such as `["LICENSE_KEY"]`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub pass_env: Vec<String>,
     /// Files and folders to copy to the machine, each as its absolute path there and its source:
     /// `{ "/etc/app.toml" = "conf/{node}.toml" }`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -341,7 +344,9 @@ impl Program {
             other.tap = other.tap.or(self.tap);
             other.syncs = other.syncs.or(self.syncs);
 
-            // Its variables, files and folders add to the inherited ones.
+            // Its variables, files and folders add to the inherited ones. Its own `env` wins over the shell.
+            let from_shell = self.pass_env.iter().filter(|name| !other.env.contains_key(*name));
+            other.pass_env.splice(..0, from_shell.cloned());
             for (own, inherited) in [(&mut other.env, &self.env), (&mut other.files, &self.files)] {
                 for (name, value) in inherited {
                     own.entry(name.clone()).or_insert_with(|| value.clone());

@@ -3,7 +3,8 @@
 //! `Servers::build` calls [`build`] for each such table. Go and Rust are compiled to WebAssembly, and a `wasm` file is
 //! only read. A table without a source means the built-in client, whose "module" is its encoded configuration.
 //! With an *adapter*, the user's functions that call the servers, the module of that adapter follows the configuration.
-//! The `Settings` describe the process: its arguments, its environment, and the host's files that it sees.
+//! The `Settings` describe the process: its arguments, its environment, and the host's files that it sees. It gets only
+//! those variables of the user's shell that its key `pass_env` names.
 //!
 //! Go programs use a patched standard library. The versions of that patch are numbered, and called *schedules*.
 
@@ -11,17 +12,19 @@ use crate::Error;
 use crate::compilers::{WASI_COMMAND_DESCRIPTION, find_cargo_workspace, find_go, print_go_warnings};
 use crate::environment::{Environment, variables};
 use raftbox_client::{Calls, Config, Dialect, Protocol};
+use raftbox_event::printable;
 use raftbox_observe::logs::progress::APPLIED;
 use raftbox_programs::Settings;
+use raftbox_scenario::placeholder;
 use raftbox_scenario::{self as scenario, Scenario, Setting, Source};
 use raftbox_toolchain::adapter::Operations;
 use raftbox_toolchain::go::SCHEDULE;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{Program, Unbuilt, harness};
-use raftbox_toolchain::surroundings::{describes_machine, move_sources, passed_on};
+use raftbox_toolchain::surroundings::move_sources;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::Path;
 
@@ -34,6 +37,8 @@ const FIRST_SCHEDULE: u8 = 3;
 
 /// Whether cargo builds the tests of a package. A cluster runs only its programs.
 const FOR_TESTS: bool = false;
+/// The variables of the user's shell that a program gets without the key `pass_env`.
+const NO_VARIABLES: &[(String, String)] = &[];
 
 // The defaults of the built-in client.
 const ETCD_PORT: u16 = 2379;
@@ -63,19 +68,15 @@ pub(super) fn build(
         return Ok((built_in_client(source, scenario, Operations::default()), Settings::new("client".into())));
     };
 
-    // A test finds its folder and its variables as in `go test`. Other programs get no variable that describes the
-    // host machine, and a ready module gets none at all.
+    let named_variables = named_variables(source, &variables(), inherited)?;
     let is_test = kind == Source::GoTest;
-    let mut shell = variables();
-    shell.retain(|(name, _)| is_test || (kind != Source::Wasm && !describes_machine(name)));
-
     let Compiled { module, mut settings, operations } = match kind {
-        Source::Rust if source.is_adapter() => build_rust_adapter(path, &source.flags, &shell, environment, warnings)?,
-        Source::Rust => build_rust(path, &source.flags, &shell, environment, warnings)?,
+        Source::Rust if source.is_adapter() => build_rust_adapter(path, &source.flags, environment, warnings)?,
+        Source::Rust => build_rust(path, &source.flags, environment, warnings)?,
         Source::Wasm => read_module(path)?,
         Source::Go | Source::GoTest => {
             let _progress = environment.show_progress(&format!("compiling {}", path.display()));
-            build_go(path, source, is_test, &shell, environment, warnings)?
+            build_go(path, source, is_test, environment, warnings)?
         }
     };
     if !module.starts_with(b"\0asm") {
@@ -90,11 +91,8 @@ pub(super) fn build(
     // A tap reports facts about Raft from inside a library. `tap = false` switches the use of facts off.
     settings.ignores_facts = source.tap == Some(false);
     settings.args.extend(source.args.iter().cloned());
-
-    // The table's `env` overrides the shell, so those variables do not count as inherited.
-    settings.environment.retain(|(name, _)| !source.env.contains_key(name));
-    inherited.extend(passed_on(&settings, &shell).map(str::to_owned));
-    settings.environment.extend(source.env.clone());
+    settings.environment.retain(|(name, _)| !named_variables.contains_key(name));
+    settings.environment.extend(named_variables);
 
     // Show the sources in `/src`, so that a seed gives the same run in any folder.
     if matches!(kind, Source::Go | Source::Rust) {
@@ -107,6 +105,28 @@ pub(super) fn build(
         return Ok(([built_in_client(source, scenario, operations), module].concat(), settings));
     }
     Ok((module, settings))
+}
+
+/// Returns the variables that a table names in `env` and `pass_env`. Adds the names of those from `shell` to `inherited`.
+fn named_variables(
+    source: &scenario::Program,
+    shell: &[(String, String)],
+    inherited: &mut BTreeSet<String>,
+) -> Result<BTreeMap<String, String>, Error> {
+    let mut named = source.env.clone();
+    for name in &source.pass_env {
+        if let Some((_, value)) = shell.iter().find(|(shell_name, _)| shell_name == name) {
+            // Braces in the value are no placeholders.
+            named.insert(name.clone(), placeholder::escape(value));
+            inherited.insert(name.clone());
+        } else if !named.contains_key(name) {
+            let name = printable(name);
+            return Err(wrong(format!(
+                "`pass_env` names {name}, but your shell has no such variable; export it, or give it a default in `env`"
+            )));
+        }
+    }
+    Ok(named)
 }
 
 /// Builds a program again, for the debugger. `name` is its first argument, which in Rust names its target.
@@ -214,7 +234,6 @@ fn built_in_client(source: &scenario::Program, scenario: &Scenario, operations: 
 fn build_rust_adapter(
     path: &Path,
     flags: &[String],
-    shell: &[(String, String)],
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<Compiled, Error> {
@@ -225,7 +244,7 @@ fn build_rust_adapter(
     })?;
     print_warnings(&adapter.warnings, warnings)?;
 
-    let settings = cargo.settings(&adapter.artifact, shell);
+    let settings = cargo.settings(&adapter.artifact, NO_VARIABLES);
     Ok(Compiled { module: adapter.artifact.module, settings, operations: adapter.operations })
 }
 
@@ -233,7 +252,6 @@ fn build_rust_adapter(
 fn build_rust(
     path: &Path,
     flags: &[String],
-    shell: &[(String, String)],
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<Compiled, Error> {
@@ -256,7 +274,7 @@ fn build_rust(
             format!("choose one of the programs {}, for example flags = [\"--bin\", \"{first}\"]", names.join(", "))
         }
         [_] => {
-            let settings = cargo.settings(&programs[0], shell);
+            let settings = cargo.settings(&programs[0], NO_VARIABLES);
             return Ok(Compiled { module: programs.remove(0).module, settings, operations: Operations::default() });
         }
     };
@@ -321,7 +339,6 @@ fn build_go(
     path: &Path,
     source: &scenario::Program,
     is_test: bool,
-    shell: &[(String, String)],
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<Compiled, Error> {
@@ -349,7 +366,7 @@ fn build_go(
         }
     };
 
-    let mut settings = layout.settings(&module, &flags, shell);
+    let mut settings = layout.settings(&module, &flags, NO_VARIABLES);
     if is_test && flags.tests_overlap() {
         harness::allow_overlap(&mut settings, &module);
     }

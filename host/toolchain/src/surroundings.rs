@@ -1,7 +1,7 @@
 //! Decides which environment variables a simulated program gets, and under which path it sees its sources.
 //!
 //! Both are in the program's memory, so they can change a run even if the program never uses them. A seed should give
-//! the same run in any shell and any folder. So a program gets only the variables whose names occur in its WebAssembly
+//! the same run in any shell and any folder. So a test gets only the variables whose names occur in its WebAssembly
 //! module, and the programs of a cluster see their sources in `/src`.
 
 use memchr::memmem;
@@ -16,25 +16,12 @@ const SESSION_VARIABLES: [&str; 15] = [
     "COLUMNS", "DISPLAY", "GODEBUG", "HOME", "HOSTNAME", "LANG", "LINES", "LOGNAME", "PATH", "PWD", "SHELL", "TERM",
     "TMPDIR", "USER", "ZONEINFO",
 ];
-/// The variables that describe the user's machine, its network and its compilers. A `*` stands for any start or end.
-const MACHINE_PATTERNS: &str = "CI CI_* GITHUB_* RUNNER_* TZ LC_* LANGUAGE XDG_* COLORTERM EDITOR MAIL OLDPWD PAGER SHLVL SSH_* \
-    *_PROXY *_proxy SSL_CERT_* *_CA_BUNDLE CGO_* GO111MODULE GOARCH GOBIN GOCACHE GOEXPERIMENT GOFLAGS GOMODCACHE GOOS GOPATH \
-    GOPRIVATE GOPROXY GOROOT GOSUMDB GOTOOLCHAIN GOWORK CARGO* RUSTFLAGS RUSTUP_* RUST_BACKTRACE";
 /// The variables that name the folder of the package.
 const FOLDER_VARIABLES: [&str; 2] = ["PWD", "CARGO_MANIFEST_DIR"];
 /// The folder in which the programs of a cluster see their sources.
 const SOURCES_PATH: &str = "/src";
 /// A block of this size stays in the processor's cache while all names are searched in it.
 const BLOCK_BYTES: usize = 512 << 10;
-
-/// Whether a variable describes the user's machine. The machines of a cluster do not get it.
-#[must_use]
-pub fn describes_machine(name: &str) -> bool {
-    MACHINE_PATTERNS.split(' ').any(|pattern| match pattern.split_once('*') {
-        Some((start, end)) => name.starts_with(start) && name.ends_with(end),
-        None => name == pattern,
-    })
-}
 
 /// Gives a program the variables of `environment` whose names occur in the bytes of its module, because it may read
 /// them. So the rest of the user's environment does not change a run.
@@ -167,11 +154,5 @@ mod tests {
         assert_eq!(passed_on(&settings, &debug).count(), 0);
         settings.environment = variables(&[("GODEBUG", "gctrace=1,invalidptr=0")]);
         assert_eq!(passed_on(&settings, &debug).count(), 1);
-    }
-
-    #[test]
-    fn the_settings_of_a_program_do_not_describe_the_machine() {
-        assert!(["CI", "GITHUB_SHA", "https_proxy", "GOROOT", "CARGO_HOME"].into_iter().all(describes_machine));
-        assert!(!["CITY", "GOGC", "RUST_LOG", "ETCD_NAME", "PROXY_PORT"].into_iter().any(describes_machine));
     }
 }

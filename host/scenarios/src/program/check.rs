@@ -237,6 +237,10 @@ impl Program {
             return misplaced_key("flags", "a program in Go or Rust");
         }
 
+        if !self.pass_env.is_empty() && self.sources().next().is_none() {
+            return misplaced_key("pass_env", "a program of your own");
+        }
+
         // The setup and the operator can use the built-in client, but not all its keys.
         if self.timeout.is_some() && table == ProgramKey::Setup {
             return misplaced_key("timeout", "a client");
@@ -294,6 +298,13 @@ impl Program {
         let machine_faults = Vec::from_iter(FaultKind::all_with(FaultTrait::Machine).map(FaultKind::key));
         if let Some(kind) = self.without.iter().find(|kind| !machine_faults.contains(&kind.as_str())) {
             return wrong_key("without", describe_unknown("machine fault", kind, &machine_faults));
+        }
+
+        if let Some(name) = self.pass_env.iter().find(|name| name.is_empty() || name.contains(['=', '*', '$', '\0'])) {
+            return wrong_key(
+                "pass_env",
+                format!("{name:?} is no variable; expected a whole name, such as \"LICENSE_KEY\""),
+            );
         }
 
         let paths = self.files.keys().map(|path| ("files", path, "/etc/app.toml"));

@@ -18,7 +18,7 @@ const CLUSTER: &str = r#"
     hosts = "node{node}"
     limits = { memory = "1GiB", tasks = 9 }
     operator = { remove = "DELETE /{node}", replace = ["new-address"] }
-    setup = { go = ".", start = "1s" }
+    setup = { go = ".", start = "1s", pass_env = ["KEY"] }
     step = [{ at = "1s", do = "kill", node = "S1" }]
 
     [faults]
