@@ -20,6 +20,24 @@ fn a_budget_is_no_failure() {
 }
 
 #[test]
+fn a_budget_excuses_no_fault_that_never_happened() {
+    let folder = Folder::new();
+    // Seed 0 has pauses, but no crash.
+    let faults =
+        "faults.pause = { every = '100ms', lasts = '10ms' }\nfaults.crash = { every = '1990ms', lasts = '1ms' }";
+    folder.write("rare.toml", format!("nodes = 3\nfor = '1s'\n{faults}"));
+    let (text, code) = folder.command("hunt @rare.toml --seeds 0..1 --ledger @a.jsonl");
+    assert!(code == 0 && text.contains("warning: the fault `crash` never happened"), "{text}");
+
+    // The ledger supplies that seed, even if no other one ends in time.
+    let resumed = folder.command("hunt @rare.toml --seeds 0..1000000000 --budget 1us --jobs 1 --ledger @a.jsonl");
+    for (text, code) in [resumed, folder.command("merge @a.jsonl")] {
+        assert!(code == 3 && text.contains("not tested: the fault `crash` never happened"), "{text}");
+        assert!(text.contains("a larger --budget"), "{text}");
+    }
+}
+
+#[test]
 fn programs_get_an_object_for_each_failure_and_one_for_the_hunt() {
     let folder = Folder::new();
     folder.write("lie.toml", LIE);

@@ -5,8 +5,9 @@
 //!
 //! A scope consists of [`Item`]s, each with a [`Topic`], a name and a count. An item with a count of 0 never happened,
 //! and is a [`Gap`]. A gap prevents a pass unless bad luck can explain it. Bad luck is no explanation in a search of
-//! `ENOUGH_SEEDS` or more seeds. It also does not explain a missing fault if the search had no fault at all. The code
-//! that adds an item only names the meaning of its [`Absence`], and [`Scope::gaps`] applies this rule:
+//! `ENOUGH_SEEDS` or more seeds, or in one that its budget has ended: the user has not chosen so few seeds. It also
+//! does not explain a missing fault if the search had no fault at all. The code that adds an item only names the
+//! meaning of its [`Absence`], and [`Scope::gaps`] applies this rule:
 //!
 //! ```text
 //! fault   count  absence                         in 5 seeds   in 20 seeds
@@ -286,6 +287,9 @@ pub struct Scope {
     /// Whether a step has disturbed the cluster.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     has_scripted_fault: bool,
+    /// Whether the budget has ended the search. Only the scope of a whole search has it, so no ledger stores it.
+    #[serde(skip)]
+    pub(crate) is_out_of_budget: bool,
     items: BTreeMap<Topic, BTreeMap<String, Item>>,
     /// The evidence behind the judged properties.
     #[serde(skip_serializing_if = "Examined::is_empty")]
@@ -316,6 +320,7 @@ impl Scope {
         self.runs = self.runs.saturating_add(other.runs);
         self.examined.merge(&other.examined);
         self.has_scripted_fault |= other.has_scripted_fault;
+        self.is_out_of_budget |= other.is_out_of_budget;
         if other.no_faults > self.no_faults {
             self.no_faults.clone_from(&other.no_faults);
         }
@@ -354,13 +359,19 @@ impl Scope {
     /// Weighs a thing that never happened. No other code decides whether a gap prevents a pass.
     fn weigh_gap(&self, topic: Topic, name: &str, absence: Absence, why: &str) -> Option<Gap> {
         let tested_nothing = matches!(topic, Topic::Fault | Topic::Rate | Topic::Step) && !self.has_any_fault();
+        let lacked_time = self.is_out_of_budget && self.runs < ENOUGH_SEEDS;
         let prevents_pass = match absence {
             Absence::Normal => return None,
             Absence::Notable => false,
-            Absence::Rare | Absence::Missed => tested_nothing || self.runs >= ENOUGH_SEEDS,
+            Absence::Rare | Absence::Missed => tested_nothing || lacked_time || self.runs >= ENOUGH_SEEDS,
             Absence::Certain => true,
         };
-        Some(Gap { topic, name: name.to_owned(), absence, prevents_pass, message: why.to_owned() })
+
+        let mut message = why.to_owned();
+        if lacked_time && matches!(absence, Absence::Rare | Absence::Missed) {
+            message += ". The budget ended the search early, so first try a larger --budget";
+        }
+        Some(Gap { topic, name: name.to_owned(), absence, prevents_pass, message })
     }
 
     /// Returns the gaps that users must know.
@@ -429,6 +440,17 @@ mod tests {
         }
         assert!(sum([&run(0, Absence::Notable); 100]).earns_pass());
         assert_eq!(run(0, Absence::Normal).gaps(), []);
+    }
+
+    #[test]
+    fn bad_luck_never_explains_a_gap_of_a_search_that_its_budget_has_ended() {
+        let out_of_budget = |count, absence| Scope { is_out_of_budget: true, ..run(count, absence) };
+        for absence in [Absence::Rare, Absence::Missed] {
+            let gaps = out_of_budget(0, absence).gaps();
+            assert!(gaps[0].prevents_pass && gaps[0].message.ends_with("a larger --budget"), "{gaps:?}");
+            assert!(out_of_budget(1, absence).earns_pass());
+        }
+        assert!(out_of_budget(0, Absence::Notable).earns_pass());
     }
 
     #[test]

@@ -186,6 +186,7 @@ impl Summary {
         tally.merge(&self.tally);
         let mut scope = tally.scope();
         scope.merge(&self.about.scope);
+        scope.is_out_of_budget = self.stopped == Some(Stop::Budget);
 
         // A search without any seed has tested nothing, and must not pass.
         let why = if self.is_empty_shard() {
