@@ -154,6 +154,10 @@ impl Scenario {
                 let what = "this has no effect: a variant has the profile of its file; use --profile for another one";
                 return Err(mistake(find(text, &format!("{prefix}profile")), what.into()));
             }
+            if variant_table.contains_key("name") {
+                let what = "this has no effect: a variant has the name of its file and of its table; use `about`";
+                return Err(mistake(find(text, &format!("{prefix}name")), what.into()));
+            }
             switches::apply(&merged, &mut variant_table).map_err(|fault| wrong_switch(&prefix, fault))?;
             variant::merge_variant(&mut merged, &variant_table);
             merged.insert("name".into(), variant::full_name(&file_alone.name, variant).into());

@@ -326,6 +326,15 @@ mod tests {
     }
 
     #[test]
+    fn a_variant_with_a_name_is_refused() {
+        let text = "name = 'file'\nvariant.plain.about = 'text'\nvariant.named.name = 'other'";
+        let read = |variant| Scenario::read_seeded("a", text, variant, None);
+        assert!(read(None).is_ok() && read(Some("plain")).is_ok());
+        let mistake = read(Some("named")).unwrap_err();
+        assert!(mistake.place.starts_with(":3:") && mistake.what.contains("no effect"), "{mistake}");
+    }
+
+    #[test]
     fn a_key_without_effect_is_refused_and_its_twin_is_not() {
         let other =
             |node| format!("program.other = [{{ go = 'a', nodes = ['S1'] }}, {{ go = 'b', nodes = ['{node}'] }}]");
