@@ -190,6 +190,17 @@ fn only_a_cluster_that_stays_down_has_never_recovered() {
 }
 
 #[test]
+fn an_outage_that_outlasts_its_repair_has_a_lower_bound() {
+    let folder = folder();
+    let crashes = ["S1", "S2", "S3"].map(|node| format!("{{ at = '1s', do = 'crash', node = '{node}' }},")).concat();
+    let steps = format!("step = [{crashes} {{ at = '2s', do = 'restart', node = 'S3' }}]");
+    folder.write("down.toml", format!("nodes = 3\nfor = '6s'\nsettle = '0s'\n{steps}"));
+
+    let worst = &measured(&folder, "hunt @down.toml --seeds 0..2 --measure")[0]["statistics"]["recovery_us"]["worst"];
+    assert!(worst["open"] == true && worst["value"].as_u64() > Some(3_000_000), "{worst}");
+}
+
+#[test]
 fn the_account_of_endless_elections_has_no_spare_nodes() {
     let folder = folder();
     let scenario = "for = '1s'\nnodes = 4\nvoters = 3\nnetwork.latency = '5ms'\nnode.election_max = '150ms'";

@@ -8,6 +8,7 @@
 //! 1 s crash    2 s restart    2.3 s success                              0.3 s
 //! 1 s crash    2 s restart    2.1 s cut    4 s heal    4.5 s success     0.5 s
 //! 1 s crash    2 s restart    2.1 s cut    3 s success                   none
+//! 1 s crash    2 s restart    6 s last attempt, in vain                  more than 4 s
 //! ```
 
 use raftbox_event::{Event, Input, Micros, NodeId, is_server};
@@ -59,7 +60,8 @@ impl Repairs {
 
     /// Returns the longest time from a repair to the next of some sorted `successes`.
     ///
-    /// A last repair without a success counts up to `last_attempt`, the last time at which a client tried in vain.
+    /// A repair without any later success counts up to `last_attempt`, the last time at which a client tried in vain.
+    /// A change after that attempt, such as the end of the fault window, does not undo this outage.
     pub(super) fn longest_recovery(&self, successes: &[Micros], last_attempt: Option<Micros>) -> Option<Recovery> {
         let mut longest = None;
         for (index, &(at, _)) in self.changes.iter().enumerate().filter(|(_, (_, change))| *change == Change::Repair) {
@@ -69,8 +71,8 @@ impl Repairs {
                 (Some(success), _) if next_change.is_none_or(|next| *success < next) => {
                     Some(Recovery { time: success - at, is_open: false })
                 }
-                (None, None) => last_attempt
-                    .filter(|attempt| *attempt > at)
+                (None, _) => last_attempt
+                    .filter(|attempt| *attempt > at && next_change.is_none_or(|next| *attempt <= next))
                     .map(|attempt| Recovery { time: attempt - at, is_open: true }),
                 _ => None,
             };
@@ -105,5 +107,12 @@ mod tests {
     fn a_repair_without_a_success_is_open_only_if_a_client_still_tries() {
         assert_eq!(longest(&[(20, Repair)], &[5], Some(90)), Some((70, true)));
         assert_eq!(longest(&[(20, Repair)], &[5], Some(15)), None);
+    }
+
+    #[test]
+    fn a_repair_that_no_client_has_tried_does_not_hide_an_outage() {
+        assert_eq!(longest(&[(20, Repair), (60, Repair)], &[5], Some(59)), Some((39, true)));
+        assert_eq!(longest(&[(20, Repair), (60, Repair)], &[5], Some(70)), Some((10, true)));
+        assert_eq!(longest(&[(20, Repair), (30, Fault)], &[5], Some(59)), None);
     }
 }

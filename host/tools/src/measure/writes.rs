@@ -68,7 +68,8 @@ impl Writes {
     /// Reads the history of a run of *guests*, the Rafts that are written for raftbox. `retries` has the last time at
     /// which a client had to try again: within the fault window, and after it.
     pub(super) fn of_guests(recorder: &Recorder, retries: [Option<Micros>; 2], end: Micros) -> (Self, Answers) {
-        let [last_retry_at, last_vain_attempt] = retries;
+        let [last_retry_at, late_retry_at] = retries;
+        let last_vain_attempt = last_retry_at.max(late_retry_at);
         let mut writes = Self { last_unsuccessful_at: last_retry_at, end, ..Self::default() };
         let mut all_answers = Answers { last_vain_attempt, ..Answers::default() };
         let operations = recorder.history().operations;
