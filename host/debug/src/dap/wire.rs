@@ -33,8 +33,15 @@ impl<'a> Connection<'a> {
         Self { input, output, sent_count: 0 }
     }
 
-    /// Returns the next request, or `None` at the end of the input.
+    /// Returns the next request, or `None` at the end of the input. Any error has the kind `InvalidData`.
     pub(super) fn receive(&mut self) -> io::Result<Option<Request>> {
+        self.read_request().map_err(|error| {
+            let what = format!("the input is no request of the Debug Adapter Protocol: {error}");
+            io::Error::new(io::ErrorKind::InvalidData, what)
+        })
+    }
+
+    fn read_request(&mut self) -> io::Result<Option<Request>> {
         let mut length = None;
         loop {
             let mut line = String::new();
@@ -50,7 +57,7 @@ impl<'a> Connection<'a> {
             }
         }
 
-        let length = length.ok_or_else(|| io::Error::other("expected a message of the Debug Adapter Protocol"))?;
+        let length = length.ok_or_else(|| io::Error::other("expected the header `Content-Length`"))?;
         Ok(Some(serde_json::from_reader((&mut self.input).take(length))?))
     }
 
@@ -82,5 +89,20 @@ impl<'a> Connection<'a> {
         let text = message.to_string().replace('\x7f', "\\u007f");
         write!(self.output, "Content-Length: {}\r\n\r\n{text}", text.len())?;
         self.output.flush()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_broken_message_is_an_error_of_the_input() {
+        let receive = |mut input: &[u8]| Connection::new(&mut input, &mut io::sink()).receive();
+        for input in [&b"hello\r\n"[..], b"\xff\r\n", b"Content-Length: 2\r\n\r\n{}", b"Content-Length: 9\r\n\r\n{"] {
+            assert_eq!(receive(input).unwrap_err().kind(), io::ErrorKind::InvalidData);
+        }
+        assert_eq!(receive(b"Content-Length: 23\r\n\r\n{\"seq\":1,\"command\":\"a\"}").unwrap().unwrap().command, "a");
+        assert!(receive(b"").unwrap().is_none());
     }
 }

@@ -32,8 +32,11 @@ pub(crate) fn run(
         let open = &mut |folder: Option<&str>| {
             open_for_editor(&args.run, folder, environment).map_err(|error| error.to_string())
         };
-        dap::serve(open, &mut io::stdin().lock(), out)?;
-        return Ok(exit_code::SUCCESS);
+        return match dap::serve(open, &mut io::stdin().lock(), out) {
+            Ok(()) => Ok(exit_code::SUCCESS),
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(wrong(error.to_string())),
+            Err(error) => Err(error.into()),
+        };
     }
 
     let session = target::open(&args.run, environment, err)?;

@@ -5,7 +5,7 @@
 use super::question::{MomentArg, Question, VisitFlags, parse_expression};
 use raftbox_debug::Expression;
 
-/// `.` is the current moment, and the default of each question. Put an expression with spaces into single quotes.
+/// `.` is the current moment, and the default of each question. Put an expression with spaces into quotes.
 #[derive(clap::Parser, Debug)]
 #[command(name = "", no_binary_name = true, max_term_width = 100, help_template = "{subcommands}\n\n{about}")]
 pub(crate) enum Line {

@@ -7,7 +7,6 @@ use super::question::Answerer;
 use crate::Error;
 use crate::cli::arguments::debug::prompt::{Line, Movement};
 use crate::cli::output::debug::Printer;
-use crate::cli::words::Words;
 use crate::debug::convert;
 use clap::Parser as _;
 use raftbox_debug::{Direction, Focus, Moment, Motion};
@@ -33,20 +32,25 @@ pub(crate) fn run(
     let mut prompt = Prompt { answerer, stops: BTreeSet::new() };
     prompt.go_to(prompt.answerer.current, out)?;
 
-    let mut last_text = String::new();
+    let mut last_line = Vec::new();
     loop {
         out.flush()?;
         write!(err, "({}) ", prompt.answerer.current)?;
-        let mut text = String::new();
-        if input.read_line(&mut text)? == 0 {
+        let mut line = Vec::new();
+        if input.read_until(b'\n', &mut line).map_err(|error| wrong(format!("cannot read the input: {error}")))? == 0 {
             return Ok(writeln!(err)?);
         }
-        if !text.trim().is_empty() {
-            last_text = text;
+        if !line.trim_ascii().is_empty() {
+            last_line = line;
         }
 
-        let Words(mut words) = Words::of_printed(&format!("raftbox {}", last_text.trim()));
-        words.retain(|word| !word.is_empty());
+        let words = match split_words(&last_line) {
+            Ok(words) => words,
+            Err(error) => {
+                writeln!(err, "error: {error}")?;
+                continue;
+            }
+        };
         match Line::try_parse_from(words) {
             Ok(Line::Quit) => return Ok(()),
             Ok(line) => match prompt.execute(line, out) {
@@ -55,6 +59,25 @@ pub(crate) fn run(
             },
             Err(error) => write!(err, "{}", error.render().ansi())?,
         }
+    }
+}
+
+/// Splits a line as a shell does. But unless a word begins with a double quote, those quotes belong to the expressions,
+/// as in `show peers["s2"]`.
+fn split_words(line: &[u8]) -> Result<Vec<String>, Error> {
+    /// Stands for a double quote that shlex must keep. No line has this character.
+    const KEPT_QUOTE: &str = "\0";
+
+    let line = str::from_utf8(line.trim_ascii()).map_err(|_| wrong("this line is not UTF-8"))?;
+    let opens_quote = |word: &String| {
+        let flag_value = word.split_once('=').filter(|_| word.starts_with("--"));
+        flag_value.map_or(word.as_str(), |(_, value)| value).starts_with(KEPT_QUOTE)
+    };
+    match shlex::split(&line.replace('"', KEPT_QUOTE)) {
+        Some(words) if !words.iter().any(opens_quote) => {
+            Ok(words.iter().map(|word| word.replace(KEPT_QUOTE, "\"")).collect())
+        }
+        _ => shlex::split(line).ok_or_else(|| wrong("this line lacks a closing quote, or ends with a backslash")),
     }
 }
 
@@ -117,5 +140,28 @@ impl Prompt<'_> {
     fn go_to(&mut self, moment: Moment, out: &mut dyn Write) -> Result<(), Error> {
         self.answerer.current = moment;
         self.answerer.print(&self.answerer.session.position(moment), Printer::position, out)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_takes_both_quotes_and_tabs() {
+        for (line, expected) in [
+            (r#"break a.go:7 --if "i == 5""#, "break|a.go:7|--if|i == 5"),
+            (r#"break a.go:7 --if="name == \"it's\"""#, r#"break|a.go:7|--if=name == "it's""#),
+            (r#"show peers["s2"] 'name == "a b"'"#, r#"show|peers["s2"]|name == "a b""#),
+            ("back\tstep \r\n", "back|step"),
+        ] {
+            assert_eq!(split_words(line.as_bytes()).unwrap().join("|"), expected);
+        }
+    }
+
+    #[test]
+    fn a_broken_line_gets_its_reason() {
+        assert!(split_words(b"show \xff").unwrap_err().to_string().contains("not UTF-8"));
+        assert!(split_words(b"show \"a").unwrap_err().to_string().contains("closing quote"));
     }
 }
