@@ -1,5 +1,8 @@
 //! The `raftbox` command. Its code is in [`raftbox::cli`], so tests can run it in their own process.
 
+#[cfg(unix)]
+mod descendants;
+
 use raftbox::cli::{Environment, Signal, main_with, signal};
 use std::io::{BufWriter, Write as _};
 use std::process::ExitCode;
@@ -7,6 +10,8 @@ use std::process::ExitCode;
 /// Handles a signal. A hunt stops, and prints its results. Other commands end at once.
 fn handle(received: Signal) {
     if !signal(received) {
+        #[cfg(unix)]
+        let _until_exit = descendants::terminate_at_exit();
         std::process::exit(received.code().into());
     }
 }

@@ -144,6 +144,29 @@ fn the_end_of_memory_is_no_result() {
     assert!(output.status.code() == Some(3) && errors.contains("memory allocation"), "{}: {errors}", output.status);
 }
 
+#[test]
+fn no_compiler_outlasts_the_signal_to_terminate() {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    // This `go` starts a compiler, as the real one does. Both keep the pipe `alive` open until they end.
+    let folder = tempfile::tempdir().unwrap();
+    let go = folder.path().join("go");
+    fs::write(&go, "#!/bin/sh\nexec 3>alive\n(sleep 60; echo outlasted >&3) &\necho started >&3\nwait\n").unwrap();
+    fs::set_permissions(&go, fs::Permissions::from_mode(0o755)).unwrap();
+    assert!(Command::new("mkfifo").arg("alive").current_dir(&folder).status().unwrap().success());
+
+    let search_path = format!("{}:{}", folder.path().display(), std::env::var("PATH").unwrap());
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftbox"));
+    command.args(["go", "test"]).current_dir(&folder).env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"));
+    let mut raftbox = command.env("PATH", search_path).spawn().unwrap();
+    let mut lines = BufReader::new(fs::File::open(folder.path().join("alive")).unwrap()).lines();
+    assert_eq!(lines.next().unwrap().unwrap(), "started");
+
+    assert!(Command::new("sh").args(["-c", &format!("kill -TERM {}", raftbox.id())]).status().unwrap().success());
+    assert_eq!(raftbox.wait().unwrap().code(), Some(143));
+    assert_eq!(lines.next().transpose().unwrap(), None);
+}
+
 /// An output whose reader sends a signal as soon as some text arrives.
 struct ImpatientReader {
     awaited: &'static str,

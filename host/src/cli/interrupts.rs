@@ -57,6 +57,7 @@ pub fn signal(signal: Signal) -> bool {
     if earlier_count == 0 {
         FIRST_EXIT_CODE.store(signal.code(), Ordering::Relaxed);
         IS_RECEIVED.store(true, Ordering::Relaxed);
+        raftbox_programs::set_waits_for_compiler(false);
     }
     if earlier_count > 0 || signal == Signal::Terminate || FIRST_ENDS_SEEDS.load(Ordering::Relaxed) {
         ENDS_SEEDS.store(true, Ordering::Relaxed);
@@ -72,6 +73,7 @@ pub(crate) fn reset() {
     for number in [&FIRST_EXIT_CODE, &SIGNAL_COUNT] {
         number.store(0, Ordering::Relaxed);
     }
+    raftbox_programs::set_waits_for_compiler(true);
 }
 
 /// Declares that the command polls for signals from here on. Until then, a signal ends the process.

@@ -43,6 +43,15 @@ pub fn is_optimizing() -> bool {
     OPTIMIZING.load(Ordering::Relaxed) > 0
 }
 
+/// Whether a new process takes the code that is ready, and does not wait for the optimising compiler.
+static SKIPS_WAIT: AtomicBool = AtomicBool::new(false);
+
+/// Sets whether new processes wait for the optimising compiler, as they do by default. Faster code no longer repays
+/// that wait once a search starts no more seeds.
+pub fn set_waits_for_compiler(waits: bool) {
+    SKIPS_WAIT.store(!waits, Ordering::Relaxed);
+}
+
 /// The machine code of a program, which can get faster.
 pub(super) struct Tiers {
     first: Compiled,
@@ -134,7 +143,8 @@ impl Tiers {
     /// It waits for an upgrade that has started, because slow runs would only take the cores from the compiler. It
     /// stops waiting when `is_interrupted` says so.
     pub(super) fn current(&self, is_interrupted: &dyn Fn() -> bool) -> &Compiled {
-        while self.upgrades.iter().any(Upgrade::is_running) && !is_interrupted() {
+        let waits = || !SKIPS_WAIT.load(Ordering::Relaxed) && !is_interrupted();
+        while self.upgrades.iter().any(Upgrade::is_running) && waits() {
             std::thread::sleep(INTERRUPT_POLL);
         }
         self.upgrades.iter().find_map(|upgrade| upgrade.result.get()?.as_ref()).unwrap_or(&self.first)
