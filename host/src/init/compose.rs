@@ -68,8 +68,9 @@ pub(super) fn read(file: &Path) -> Result<Vec<Service>, Error> {
     };
 
     let mut read_services = Vec::new();
+    let mut base_files = document::BaseFiles::new();
     for (name, keys) in services {
-        let keys = document::extended(keys, &document, file)?;
+        let keys = document::extended(keys, &document, file, &mut base_files)?;
         read_services.push(Service::read(text(name).unwrap_or_default(), &keys, &document, folder_of(file)));
     }
     Ok(read_services)

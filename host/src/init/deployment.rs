@@ -23,7 +23,9 @@ use crate::paths::folder_of;
 use raftbox_event::Micros;
 use raftbox_scenario::{Hosts, NODES_MAX};
 use raftbox_tools::error::wrong;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 /// The time between the start of a container and that of one which depends on it.
 const START_DELAY: Micros = 100_000;
@@ -68,7 +70,8 @@ struct Candidate {
     file: PathBuf,
     containers: Vec<Container>,
     evidence: Evidence,
-    left_out: Vec<String>,
+    /// The names of all services in its file.
+    service_names: Rc<[String]>,
 }
 
 impl Deployment {
@@ -110,8 +113,12 @@ impl Deployment {
     }
 
     fn from_candidate(candidate: Candidate) -> Result<Self, Error> {
-        let Candidate { file, mut containers, evidence, left_out } = candidate;
-        let mut questions = Vec::from_iter(remove_job(&mut containers));
+        let Candidate { file, mut containers, evidence, service_names } = candidate;
+        let candidate_names = Vec::from_iter(containers.iter().map(|container| container.service.name.clone()));
+
+        // The search for a job compares all pairs, and can remove only one container.
+        let can_fit = containers.len() <= NODES_MAX as usize + 1;
+        let mut questions = Vec::from_iter(if can_fit { remove_job(&mut containers) } else { None });
         let server_count = containers.len();
         if server_count > NODES_MAX as usize {
             return Err(wrong(format!(
@@ -151,7 +158,7 @@ impl Deployment {
             program: containers[0].program.clone(),
             builds: containers[0].image.builds.clone(),
             ports: containers.iter().map(client_ports).collect(),
-            left_out,
+            left_out: service_names.iter().filter(|name| !candidate_names.contains(name)).cloned().collect(),
             questions,
         })
     }
@@ -174,13 +181,16 @@ impl Candidate {
             services.retain(|service| !service.has_profiles || service.build.is_some());
         }
 
+        // One service can build the image that the others name. Of several such services, the first one counts.
+        let builders = services.iter().rev().filter_map(|service| service.image.as_ref().zip(service.build.as_ref()));
+        let mut build_by_image = BTreeMap::new();
+        build_by_image.extend(builders);
+
         let mut groups: Vec<Vec<Container>> = Vec::new();
+        let mut group_by_program = BTreeMap::new();
         for service in &services {
-            // One service can build the image that the others name.
-            let builder = services
-                .iter()
-                .find(|other| other.build.is_some() && other.image.is_some() && other.image == service.image);
-            let build = service.build.clone().or_else(|| builder?.build.clone());
+            let build =
+                service.build.as_ref().or_else(|| build_by_image.get(service.image.as_ref()?).copied()).cloned();
             let image = match &build {
                 Some(build) if build.dockerfile.is_file() => Some(Image::read(build)?),
                 Some(_) => None,
@@ -189,19 +199,18 @@ impl Candidate {
 
             for replica in replicas(&Service { build, ..service.clone() }) {
                 let container = Container::new(replica, image.clone(), &programs);
-                match groups.iter_mut().find(|group| runs_same_program(&group[0], &container)) {
+                let index = *group_by_program.entry(ProgramKey::of(&container)).or_insert(groups.len());
+                match groups.get_mut(index) {
                     Some(group) => group.push(container),
                     None => groups.push(vec![container]),
                 }
             }
         }
 
+        let service_names: Rc<[String]> = services.iter().map(|service| service.name.clone()).collect();
         let candidate = |containers: Vec<Container>| {
             let evidence = evidence_of(&containers, &programs, project_image.is_some())?;
-            let is_server = |name: &String| containers.iter().any(|container| container.service.name == *name);
-            let left_out =
-                services.iter().map(|service| service.name.clone()).filter(|name| !is_server(name)).collect();
-            Some(Self { file: file.to_owned(), containers, evidence, left_out })
+            Some(Self { file: file.to_owned(), containers, evidence, service_names: Rc::clone(&service_names) })
         };
         Ok(groups.into_iter().filter_map(candidate).collect())
     }
@@ -225,13 +234,23 @@ fn replicas(service: &Service) -> Vec<Service> {
         .collect()
 }
 
-/// Two services have the same image if they build the same folder, or else name the same one.
-fn runs_same_program(one: &Container, other: &Container) -> bool {
-    let origin = |Container { service, .. }: &Container| match &service.build {
-        Some(build) => (Some(build.context.clone()), None),
-        None => (None, service.image.clone()),
-    };
-    origin(one) == origin(other) && one.program == other.program
+/// Equal for containers that run the same program from the same image. Two services have the same image if they build
+/// the same folder, or else name the same one.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ProgramKey {
+    build_context: Option<PathBuf>,
+    image: Option<String>,
+    program: Option<String>,
+}
+
+impl ProgramKey {
+    fn of(Container { service, program, .. }: &Container) -> Self {
+        Self {
+            build_context: service.build.as_ref().map(|build| build.context.clone()),
+            image: service.image.clone().filter(|_| service.build.is_none()),
+            program: program.clone(),
+        }
+    }
 }
 
 fn evidence_of(containers: &[Container], programs: &[String], has_dockerfile: bool) -> Option<Evidence> {

@@ -12,7 +12,7 @@ use crate::paths::folder_of;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use yaml_rust2::parser::Parser;
 use yaml_rust2::{Event, Yaml, YamlLoader};
 
@@ -34,12 +34,15 @@ pub(super) fn load_with_override(file: &Path) -> Result<Yaml, Error> {
     Ok(document)
 }
 
+/// The content of the files that `extends` has named so far. Many services can name the same one.
+pub(super) type BaseFiles = BTreeMap<PathBuf, Yaml>;
+
 /// Returns a service with the keys of the one that it extends. `document` is the content of `file`.
-pub(super) fn extended(service: &Yaml, document: &Yaml, file: &Path) -> Result<Yaml, Error> {
+pub(super) fn extended(service: &Yaml, document: &Yaml, file: &Path, bases: &mut BaseFiles) -> Result<Yaml, Error> {
     // Collect the service, its base, the base of that, and so on.
     let mut chain = vec![service.clone()];
-    let mut document = document.clone();
     let mut file = file.to_owned();
+    let mut is_in_base_file = false;
     loop {
         let extends = chain[chain.len() - 1]["extends"].clone();
         // A missing key reads as a "bad value".
@@ -48,9 +51,13 @@ pub(super) fn extended(service: &Yaml, document: &Yaml, file: &Path) -> Result<Y
         }
         if let Some(other) = extends["file"].as_str() {
             file = normalize(&folder_of(&file).join(other));
-            document = load(&file)?;
+            is_in_base_file = true;
+            if !bases.contains_key(&file) {
+                bases.insert(file.clone(), load(&file)?);
+            }
         }
 
+        let document = if is_in_base_file { &bases[&file] } else { document };
         let name = extends.as_str().or_else(|| extends["service"].as_str()).unwrap_or_default();
         let base = &document["services"][name];
         if base.is_badvalue() || chain.len() > DEPTH_MAX {
@@ -175,7 +182,8 @@ mod tests {
     #[test]
     fn a_service_replaces_the_command_of_its_base_and_adds_to_its_lists() {
         let document = parse("services:\n a: {command: [x], volumes: [v]}\n b: {extends: a, command: [y], volumes: [w]}\n c: {extends: c}").unwrap();
-        let service = |name| extended(&document["services"][name], &document, Path::new("compose.yml"));
+        let service =
+            |name| extended(&document["services"][name], &document, Path::new("compose.yml"), &mut BaseFiles::new());
         assert_eq!(service("b").unwrap(), parse("{command: [y], volumes: [v, w], extends: a}").unwrap());
         assert!(service("c").unwrap_err().to_string().contains("extends itself"));
     }
