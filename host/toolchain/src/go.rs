@@ -140,6 +140,10 @@ impl Toolchain {
 
         let context = GoContext { folder: flags.folder.as_deref(), ..GoContext::default() };
         let env = GoEnv::query(context)?;
+        if env.module_cache.is_empty() {
+            let what = "Go has no folder for its modules; set the variable HOME, or both GOMODCACHE and GOCACHE";
+            return Err(ProgramError(what.into()));
+        }
 
         // Sources without a module are built in GOPATH mode. If no `GOPATH` suits them, they get one without packages.
         let gopath = if env.has_module() || paths::builds_without_module(flags, &env.root) {

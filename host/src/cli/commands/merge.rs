@@ -41,14 +41,18 @@ pub(crate) fn run(
     junit::check_file(reports)?;
     measure::check_files(&args.measuring)?;
 
+    let reading = environment.show_progress("reading the ledgers");
     let mut ledgers = Vec::new();
     for file in &args.ledgers {
         ledgers.push((file.display().to_string(), files::read_text(file, "ledger")?));
     }
 
     // The ledgers can have several searches, such as one for each package of `go test ./...`.
+    let searches = merge::read(&ledgers)?;
+    drop(reading);
+
     let mut summaries = Vec::new();
-    for search in merge::read(&ledgers)? {
+    for search in searches {
         let about = &search.about;
         let printer = &SearchPrinter {
             is_quiet: args.quiet,
@@ -56,7 +60,11 @@ pub(crate) fn run(
             ..SearchPrinter::new(about, reports, environment)
         };
         search::print_title(printer, &Before::default(), out)?;
+
+        // Only the short text prints no seeds meanwhile, which a spinner would overwrite.
+        let adding = reports.is_brief().then(|| environment.show_progress("adding up the seeds"));
         let summary = search.summarize(&mut FailurePrinter { printer, out });
+        drop(adding);
         search::print_compared_summary(printer, &summary, out)?;
 
         if summary.stopped == Some(Stop::Incomplete) {
