@@ -311,6 +311,23 @@ fn a_flood_ends_its_run_and_that_of_its_link() {
 
     let (output, _) = run_script("", &format!("run --link {} --format json", stage["link"].as_str().unwrap()));
     assert!(json(&output)["events"].as_u64() > stage["failure"]["event"].as_u64(), "{output}");
+    assert_eq!(json(&output)["stage"]["failure"]["property"], "flood");
+}
+
+#[test]
+fn the_link_of_a_stage_is_judged_by_that_stage() {
+    let keeps_timer = edited(&[("    persist();\n    resetElectionTimer();\n  }", "    persist();\n  }")]);
+    let stage = &grade(&keeps_timer, "--stage 1")[0];
+    let link = WorkshopLink::decode(stage["link"].as_str().unwrap()).unwrap();
+    let open = |link: &WorkshopLink, flags| run_script("", &format!("run --link {}{flags}", link.encode().unwrap()));
+
+    let (output, code) = open(&link, "");
+    assert!(code == 1 && !output.contains("known") && !output.contains('✓'), "{output}");
+    assert_has(&output, &["stage election: restart-timer: ", "raft.js:", " failed"]);
+    assert_eq!(json(&open(&link, " --format json").0)["stage"]["failure"]["property"], "restart-timer");
+
+    let (output, code) = open(&WorkshopLink { script: RAFT.into(), ..link }, "");
+    assert!(code == 0 && output.contains("stage election: this run breaks no rule"), "{output}");
 }
 
 #[test]

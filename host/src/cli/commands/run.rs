@@ -65,6 +65,9 @@ pub(crate) fn run(
     if link.is_none() {
         report.require_scope_of(&built);
     }
+    if let Some(verdict) = script.map(|script| script.judge_by_stage(nodes, &header)).transpose()?.flatten() {
+        report.defer_to_stage(verdict);
+    }
     let opened_link =
         link.as_ref().map(|link| plan::compare_with_link(link, script, &header, report.digest(), args.current));
     let conclusion = if opened_link.as_ref().is_some_and(OpenedLink::fails_to_repeat) {

@@ -11,7 +11,7 @@
 
 use super::difference::{self, NO_DIFFERENCE};
 use super::paint::{BAD, FAINT, GOOD, format_thousands};
-use super::{hints, json, opened_link};
+use super::{hints, json, opened_link, workshop};
 use crate::cli::arguments::run::{Args, reproduce_command};
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::difference::FirstDifference;
@@ -57,6 +57,9 @@ impl Footer<'_> {
     ) -> Result<(), Error> {
         let Self { args, built, report, .. } = self;
         let challenge_verdict = self.challenge_verdict();
+        if let Some(verdict) = &report.stage {
+            workshop::print_verdict_of_link(verdict, environment, out)?;
+        }
         write!(out, "{}", hints::setting_warnings(&report.header.plan.scenario, &built.changes, environment))?;
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest())?;
 
@@ -108,6 +111,7 @@ impl Footer<'_> {
         run.started = Some(json::Started {
             reproduce: reproduce_command(args, built, seed),
             challenge: self.challenge_verdict(),
+            stage: report.stage.as_ref().map(|verdict| serde_json::json!(verdict)),
             saved_contains: self.privacy_note,
             link: self.new_link,
             opened: self.opened_link,

@@ -101,6 +101,10 @@ pub(crate) struct Started {
     /// `unknown_interpreter` is true if raftbox lacks the interpreter of a script's link.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) opened: Option<OpenedLink>,
+    /// With `--link` of a stage of the workshop: the name of the `stage`, its `result`, and its `failure` or `error` as
+    /// for `raftbox workshop`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) stage: Option<Value>,
     /// With `--link` of a challenge: the name of the `challenge`, the `result`, the number of `moves`, and a `message`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) challenge: Option<challenge::Verdict>,

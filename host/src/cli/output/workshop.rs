@@ -18,6 +18,7 @@ use crate::Error;
 use crate::cli::arguments::submissions::Submissions;
 use crate::cli::arguments::workshop::{Args, label};
 use crate::cli::results::grade::{Grade, StageGrade};
+use crate::cli::results::opened_link::StageVerdict;
 use crate::environment::{Environment, quoted};
 use anstyle::Style;
 use raftbox_event::{abridged, printable};
@@ -124,7 +125,7 @@ impl<'a> Table<'a> {
             }
             // Later failures often have the same cause as the first, so each gets only one line.
             for (stage, finding) in grade.failures().skip(1) {
-                print_marked('✗', BAD, &describe_failure(grade, stage, finding), width, out)?;
+                print_marked('✗', BAD, &describe_failure(&grade.script, stage.stage, finding), width, out)?;
             }
             if let Some(error) = &grade.error {
                 print_marked('?', DOUBT, error, width, out)?;
@@ -153,28 +154,11 @@ impl<'a> Table<'a> {
         finding: &Finding,
         out: &mut dyn Write,
     ) -> io::Result<()> {
-        let width = self.environment.width;
-        print_marked('✗', BAD, &describe_failure(grade, stage, finding), width, out)?;
+        let heading = describe_failure(&grade.script, stage.stage, finding);
+        print_marked('✗', BAD, &heading, self.environment.width, out)?;
 
-        if let Some(frame) = finding.stack.first() {
-            let code = (1..).zip(grade.text.lines()).find(|(number, _)| *number == frame.line);
-            let code = abridged(code.map_or("", |(_, code)| code.trim()), CODE_MAX);
-            let near = if finding.function.is_some() { "near " } else { "" };
-            let quote = format!("  {near}{}:{}: {code}", grade.script, frame.line);
-            writeln!(out, "{}", cut(&printable(&quote), width))?;
-        }
-        if let Some(caller) = finding.stack.get(1) {
-            writeln!(out, "  {FAINT}called from line {}, in {}{FAINT:#}", caller.line, caller.function)?;
-        }
-
-        // `advice_rows` includes the missing step, so the account's own row for that duty is left out.
-        let mut rows = advice_rows(finding);
         let shows_steps = self.submissions.scripts.len() == 1 || self.args.verbose;
-        if shows_steps && let Some(account) = &finding.account {
-            let steps = account.brief_rows().into_iter().filter(|row| row.kind != RowKind::Duty);
-            rows.extend(steps.map(|row| (row.label, row.mark, row.text)));
-        }
-        account::print_rows(rows, self.environment, out)?;
+        print_explanation(&grade.script, &grade.text, finding, shows_steps, self.environment, out)?;
         if !shows_steps {
             writeln!(out, "  {FAINT}{}{FAINT:#}", stage_command(grade, stage))?;
         }
@@ -185,6 +169,56 @@ impl<'a> Table<'a> {
             _ => Ok(()),
         }
     }
+}
+
+/// Prints the verdict of a stage on the run of a link. The report of that run explains a violated property itself.
+pub(crate) fn print_verdict_of_link(
+    StageVerdict { stage, failure, error, script, .. }: &StageVerdict,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    // Call stacks give each script this name.
+    const FILE: &str = "raft.js";
+
+    match (failure, error) {
+        (Some(finding), _) => {
+            print_marked('✗', BAD, &describe_failure(FILE, stage, finding), environment.width, out)?;
+            print_explanation(FILE, script, finding, !finding.is_violation, environment, out)
+        }
+        (None, Some(error)) => print_marked('?', DOUBT, &format!("stage {stage}: {error}"), environment.width, out),
+        (None, None) => {
+            print_marked('✓', GOOD, &format!("stage {stage}: this run breaks no rule"), environment.width, out)
+        }
+    }
+}
+
+/// Prints the line of a failure in the script `file`, whose content is `text`, and the rows that explain it.
+fn print_explanation(
+    file: &str,
+    text: &str,
+    finding: &Finding,
+    shows_steps: bool,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    if let Some(frame) = finding.stack.first() {
+        let code = (1..).zip(text.lines()).find(|(number, _)| *number == frame.line);
+        let code = abridged(code.map_or("", |(_, code)| code.trim()), CODE_MAX);
+        let near = if finding.function.is_some() { "near " } else { "" };
+        let quote = format!("  {near}{file}:{}: {code}", frame.line);
+        writeln!(out, "{}", cut(&printable(&quote), environment.width))?;
+    }
+    if let Some(caller) = finding.stack.get(1) {
+        writeln!(out, "  {FAINT}called from line {}, in {}{FAINT:#}", caller.line, caller.function)?;
+    }
+
+    // `advice_rows` includes the missing step, so the account's own row for that duty is left out.
+    let mut rows = advice_rows(finding);
+    if shows_steps && let Some(account) = &finding.account {
+        let steps = account.brief_rows().into_iter().filter(|row| row.kind != RowKind::Duty);
+        rows.extend(steps.map(|row| (row.label, row.mark, row.text)));
+    }
+    account::print_rows(rows, environment, out)
 }
 
 /// Returns the rows on the missing step, the function that lacks it, the broken rule, and the run. None has a mark.
@@ -207,9 +241,9 @@ fn advice_rows(finding: &Finding) -> Vec<(String, char, String)> {
     rows
 }
 
-fn describe_failure(grade: &Grade, stage: &StageGrade, finding: &Finding) -> String {
+fn describe_failure(file: &str, stage: &str, finding: &Finding) -> String {
     let kind = if finding.property == EXPECTATION { "a step is missing" } else { &finding.property };
-    format!("{}, stage {}: {kind}: {}", grade.script, stage.stage, finding.sentence)
+    format!("{file}, stage {stage}: {kind}: {}", finding.sentence)
 }
 
 /// Returns the command that checks one stage of one script.

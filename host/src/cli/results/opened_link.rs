@@ -4,7 +4,34 @@
 //! *cursor* is the event at which the page opens.
 
 use raftbox_event::EventNumber;
+use raftbox_tools::search::Conclusion;
+use raftbox_tools::workshop::{Finding, Verdict};
 use serde::Serialize;
+
+/// The workshop's verdict on the run of a link. A *stage*, one task of the workshop, has more rules than Raft's
+/// properties, and leaves some properties to later stages.
+#[derive(Serialize)]
+pub(crate) struct StageVerdict {
+    pub(crate) stage: String,
+    pub(crate) result: Conclusion,
+    pub(crate) failure: Option<Finding>,
+    /// The reason why the run has no result.
+    pub(crate) error: Option<String>,
+    /// The student's Raft in JavaScript.
+    #[serde(skip)]
+    pub(crate) script: String,
+}
+
+impl StageVerdict {
+    pub(crate) fn new(stage: &str, script: &str, verdict: Verdict) -> Self {
+        let (result, failure, error) = match verdict {
+            Verdict::Passed => (Conclusion::Pass, None, None),
+            Verdict::Failed(finding) => (Conclusion::Failure, Some(*finding), None),
+            Verdict::NotSetUp(reason) => (Conclusion::NoResult, None, Some(reason)),
+        };
+        Self { stage: stage.into(), result, failure, error, script: script.into() }
+    }
+}
 
 /// The result of a link: whether its run equals the shared run.
 #[derive(Serialize)]

@@ -4,11 +4,12 @@
 //! The *scope* counts the requested faults and checks, and a *gap* is one that did not happen. A *guest* is a Raft
 //! node written for raftbox. The *digest* is a hash of all events.
 
+use super::opened_link::StageVerdict;
 use crate::Error;
 use crate::cluster::Built;
 use raftbox_check::Ruling;
 use raftbox_event::trace::Digest;
-use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, one_line};
+use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, names, one_line};
 use raftbox_explain::summary::Summary;
 use raftbox_observe::nodes::{Node, State as Power};
 use raftbox_scenario::expectation::Expectations;
@@ -18,7 +19,7 @@ use raftbox_sim::scheduler::script::Remark;
 use raftbox_sim::simulation::Record;
 use raftbox_sim::world::turn::LogLine;
 use raftbox_tools::hunt::{Outcome, tally};
-use raftbox_tools::scope::{Gap, Scope};
+use raftbox_tools::scope::{Gap, Item, Scope, Topic};
 use raftbox_tools::search::Conclusion;
 
 /// The maximum number of guest errors to print.
@@ -52,6 +53,8 @@ pub(crate) struct Report<'a> {
     pub(crate) states: Vec<NodeState>,
     /// The number of events that were printed as the start of the run's JSON object, if the user asked for them.
     pub(crate) json_event_count: Option<u64>,
+    /// The verdict of the workshop, if the run is that of a link to one of its stages.
+    pub(crate) stage: Option<StageVerdict>,
 }
 
 impl Report<'_> {
@@ -67,9 +70,33 @@ impl Report<'_> {
         self.requires_scope = true;
     }
 
+    /// Lets a stage of the workshop decide the result.
+    pub(crate) fn defer_to_stage(&mut self, verdict: StageVerdict) {
+        // The plan of a stage lists the properties that it does not judge as known failures. No student wrote those.
+        let unjudged = &self.header.plan.scenario.known;
+        for known in unjudged {
+            self.scope.remove(Topic::Known, &known.to_string());
+        }
+        if !unjudged.is_empty() {
+            let properties = names(unjudged.iter().map(|known| &known.property));
+            let item =
+                Item::counted(unjudged.len() as u64).because(format_args!("this run does not judge {properties}"));
+            self.scope.add(Topic::LeftOut, "properties", item);
+        }
+        self.stage = Some(verdict);
+    }
+
     pub(crate) fn conclusion(&self) -> Conclusion {
+        if let Some(stage) = &self.stage {
+            return stage.result;
+        }
         let required_scope = if self.requires_scope { &self.scope } else { &Scope::default() };
         Conclusion::of(&self.failures(), required_scope, None)
+    }
+
+    /// Whether the run has a failure of its own, or by the rules of its stage.
+    pub(crate) fn has_failed(&self) -> bool {
+        !self.failures().is_empty() || self.stage.as_ref().is_some_and(|stage| stage.failure.is_some())
     }
 
     pub(crate) fn is_pass(&self) -> bool {

@@ -4,16 +4,19 @@
 //! script, and the hash of its *interpreter*. Attached to that interpreter, the script becomes the guest.
 
 use crate::Error;
+use crate::cli::results::opened_link::StageVerdict;
 use crate::cluster::guests::Guests;
-use crate::cluster::scripts;
+use crate::cluster::{Nodes, scripts};
 use crate::environment::Environment;
 use raftbox_gate::script;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::compat::kept_releases;
-use raftbox_scenario::plan::sha256;
+use raftbox_scenario::plan::{Header, sha256};
+use raftbox_sim::engine::wasmtime::Wasmtime;
 use raftbox_tools::error::wrong;
 use raftbox_tools::share_link::{Broken, Written};
-use raftbox_tools::workshop::WorkshopLink;
+use raftbox_tools::workshop::{self, WorkshopLink};
+use std::rc::Rc;
 
 /// A workshop link with an interpreter for it.
 pub(crate) struct ScriptLink {
@@ -34,6 +37,18 @@ impl ScriptLink {
 
     pub(crate) fn is_interpreter_unknown(&self) -> bool {
         sha256(&self.interpreter) != self.link.interpreter
+    }
+
+    /// Judges the run of the link as the workshop does. Returns `None` if the link belongs to no stage.
+    pub(crate) fn judge_by_stage(&self, nodes: &Nodes, header: &Header) -> Result<Option<StageVerdict>, Error> {
+        let WorkshopLink { stage, script, .. } = &self.link;
+        let Nodes::Guests(_, compiled) = nodes else { return Ok(None) };
+        if stage.is_empty() {
+            return Ok(None);
+        }
+
+        let verdict = workshop::judge(&Rc::new(Wasmtime::new(compiled)?), header)?;
+        Ok(Some(StageVerdict::new(stage, script, verdict)))
     }
 
     /// Returns the guests that have made the shared run, as far as raftbox has them.

@@ -350,6 +350,7 @@ impl<'a, 'h> Watch<'a, 'h> {
             has_own_guest: self.has_own_guest,
             states: self.states,
             json_event_count: self.json_event_count,
+            stage: None,
         })
     }
 }

@@ -143,7 +143,7 @@ pub(crate) fn print_limits(report: &Report<'_>, environment: &Environment, out: 
 
 /// Returns everything between the causes and the digest: expectations, remarks, and what was not judged.
 fn limits(report: &Report<'_>, environment: &Environment) -> Result<Screen, Error> {
-    let has_failed = !report.failures().is_empty();
+    let has_failed = report.has_failed();
     let mut screen = Screen::new(environment.width);
     screen.add("\n".into());
     add_acceptance(&mut screen, &report.failures());
@@ -182,7 +182,7 @@ pub(crate) fn print_verdict(report: &Report<'_>, conclusion: Conclusion, out: &m
     let seed = report.header.plan.seed;
     let sentence = match conclusion {
         Conclusion::Pass => describe_pass(report),
-        Conclusion::Failure if report.failures().is_empty() => "the run differs from its recording".into(),
+        Conclusion::Failure if !report.has_failed() => "the run differs from its recording".into(),
         Conclusion::Failure | Conclusion::FailedBuild => format!("seed {seed} failed"),
         Conclusion::NoResult | Conclusion::Interrupted => format!("seed {seed} has no result"),
     };
