@@ -292,7 +292,7 @@ fn the_go_test_of_the_manual_finds_the_kept_failure() {
     let command_folder = repository.path("raftbox-0-linux");
     let search_path = format!("{}:{}", command_folder.display(), std::env::var_os("PATH").unwrap().display());
     let mut command = with_caches(Command::new("go"));
-    command.args(["test", "-count=1", "./sim"]).current_dir(&project).env("PATH", search_path);
+    command.args(["test", "./sim"]).current_dir(&project).env("PATH", search_path);
     let (text, code) = output(&mut command);
 
     assert!(code == 1 && text.contains("--- FAIL: TestCluster"), "{text}");
