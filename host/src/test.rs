@@ -26,6 +26,7 @@
 //! | `course` | shrinks raftbox's own faults in a lab, and records a run for the web page |
 //! | `excerpt` | chooses the steps of a shrunk test that fit one screen |
 //! | `keep` | finds the schedule under which a test fails most often |
+//! | `kept_test` | checks that the test of a kept file has really run |
 //! | `debug` | runs a test in the debugger, or counts its lines |
 
 pub(crate) mod build;
@@ -40,6 +41,7 @@ mod go_output;
 pub(crate) mod judge;
 #[cfg(feature = "cli")]
 mod keep;
+mod kept_test;
 mod lab;
 mod needs;
 mod raft;
@@ -54,6 +56,8 @@ pub(crate) use course::ShrunkFaults;
 pub(crate) use excerpt::Excerpt;
 #[cfg(feature = "cli")]
 pub(crate) use keep::KeptSchedule;
+#[cfg(feature = "cli")]
+pub(crate) use kept_test::KeptTest;
 pub(crate) use needs::FailureCondition;
 pub(crate) use runner::{Compiled, RunObserver, Runner};
 pub(crate) use shrink::ShrunkFailure;

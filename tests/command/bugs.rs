@@ -42,6 +42,7 @@ fn search(ledger: &Path) -> Result<Summary, Error> {
     };
     let subject = Searchable {
         inputs: None,
+        probes: None,
         forecast: None,
         about: Default::default(),
         run_name: "planted".into(),

@@ -140,6 +140,14 @@ fn a_guest_keeps_its_results_and_a_new_function_never_runs() {
     };
     assert_eq!(digests("with").len(), 10);
     assert_eq!(digests("with"), digests("without"));
+
+    // A resumed search has the lines of the seeds that it skips. If its ledger lacks those, the seeds run again.
+    let tracefile = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
+    for (ledger, seeds_run) in [("with", 0), ("without", 10)] {
+        let (said, code) = command_in(&folder, &format!("{search} --cover={ledger}.info --ledger={ledger}"));
+        assert!(code == 0 && said.contains(&format!("\"seeds\":{seeds_run},")), "{said}");
+        assert_eq!(tracefile(&format!("{ledger}.info")), tracefile("a.info"), "{ledger}");
+    }
 }
 
 #[test]

@@ -90,7 +90,15 @@ fn a_rust_test_keeps_its_schedule_and_has_no_result_after_a_rename() {
     let passed = run(root, "test", 0);
     assert!(passed.contains("counts ran with the kept schedule in") && passed.contains("100 seeds"), "{passed}");
 
-    edit(source, "fn counts()", "fn adds()");
+    // An ignored test has no result, even if another one runs beside it.
+    edit(source, "fn counts()", "#[ignore]\nfn counts()");
+    run(root, "test raftbox-kept", 3);
+    edit(&root.join("raftbox-kept/counts.toml"), r#""--exact", "#, "");
+    let ignored = run(root, "test raftbox-kept", 3);
+    assert!(ignored.contains("counts is among the ignored tests") && !ignored.contains("ok  "), "{ignored}");
+    edit(&root.join("raftbox-kept/counts.toml"), r#""--", "#, r#""--", "--exact", "#);
+
+    edit(source, "#[ignore]\nfn counts()", "fn adds()");
     run(root, "test raftbox-kept", 3);
 }
 
@@ -126,4 +134,46 @@ fn a_go_test_is_shrunk_to_its_own_lines_and_only_it_can_pass_its_kept_file() {
     assert!(run(folder.path(), "test raftbox-kept", 3).contains("no test ran"));
     edit(&folder.path().join("raftbox-kept/TestAdd.toml"), r#", "-run", "^TestAdd$""#, "");
     assert!(run(folder.path(), "test raftbox-kept", 3).contains("the kept test TestAdd did not run"));
+}
+
+/// The subtest `race` has a bug. The variable `KEPT_CASE` stands for an edit of the test.
+const SUBTESTS: &str = r#"package app
+import ("os"; "sync"; "sync/atomic"; "testing")
+func TestAdd(t *testing.T) {
+	edit := os.Getenv("KEPT_CASE")
+	t.Run("slow", func(t *testing.T) { if edit != "fixed" { t.Skip() } })
+	if edit == "removed" { return }
+	t.Run("race", func(t *testing.T) {
+		if edit == "skipped" { t.Skip() }
+		var n atomic.Int32
+		var g sync.WaitGroup
+		for range 2 { g.Go(func() { if edit == "" { n.Store(n.Load() + 1) } else { n.Add(1) } }) }
+		g.Wait()
+		if n.Load() != 2 { t.Fatal("lost") }
+	})
+}
+"#;
+
+#[test]
+fn a_kept_go_test_has_no_result_without_its_failing_subtest() {
+    needs_go();
+    let folder = folder_with(&[("go.mod", "module example.com/app\ngo 1.26\n"), ("app_test.go", SUBTESTS)]);
+    let root = folder.path();
+    let expect = |case: &str, expected_code: i32, expected: &str| {
+        let (text, code) = output(brief_raftbox(&["test", "raftbox-kept"]).current_dir(root).env("KEPT_CASE", case));
+        assert!(code == expected_code && text.contains(expected), "{case}: {code}\n{text}");
+        assert_eq!(text.contains("ok  "), code == 0, "{text}");
+    };
+
+    run(root, "test", 1);
+    run(root, "keep", 0);
+    expect("", 1, "lost");
+    expect("skipped", 3, "TestAdd/race was skipped");
+    expect("removed", 3, "TestAdd/race did not run");
+    expect("fixed, but slow is skipped", 0, "and none failed");
+
+    // The files of release 0.1.7 lack this key, so they do not say which subtest matters.
+    edit(&root.join("raftbox-kept/TestAdd.toml"), "must_run = [\"TestAdd/race\"]\n", "");
+    expect("skipped", 3, "TestAdd/race was skipped");
+    expect("fixed", 0, "and none failed");
 }

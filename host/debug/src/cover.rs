@@ -25,6 +25,8 @@ use points::{OwnLine, Point};
 use raftbox_programs::Workspace;
 use raftbox_programs::probes::{FunctionProbes, Inspector, Probe, ProbeCall, Reply};
 use raftbox_toolchain::debug::DebugBuild;
+use raftbox_tools::hunt::ledger::short_hash;
+use raftbox_tools::search::{FiredProbes, Probes};
 use report::CoveredFile;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -58,6 +60,37 @@ impl Inspector for Hits {
     }
 
     fn note_send(&self, _process: u32, _bytes: &[u8]) {}
+}
+
+/// The hits of some programs, each by the hash of its build, for the ledger of their search.
+pub struct HitsByBuild(Vec<(String, Arc<Hits>)>);
+
+impl HitsByBuild {
+    /// Follows the probes of these counters.
+    #[must_use]
+    pub fn of(counters: &[LineCounter]) -> Self {
+        // Another release can give the probes of the same module other numbers.
+        let release = env!("CARGO_PKG_VERSION");
+        let entry = |counter: &LineCounter| (format!("{release}-{}", short_hash(counter.linked)), counter.hits());
+        Self(counters.iter().map(entry).collect())
+    }
+}
+
+impl Probes for HitsByBuild {
+    fn fired(&self) -> FiredProbes {
+        let mut fired = FiredProbes::new();
+        for (build, hits) in &self.0 {
+            let numbers = (0..).zip(&hits.0).filter(|(_, has_fired)| has_fired.load(Ordering::Relaxed));
+            fired.entry(build.clone()).or_default().extend(numbers.map(|(number, _)| number));
+        }
+        fired
+    }
+
+    fn restore(&self, earlier: &FiredProbes) {
+        for (build, hits) in &self.0 {
+            earlier.get(build).into_iter().flatten().for_each(|number| hits.note(*number));
+        }
+    }
 }
 
 /// Counts the lines of one program.

@@ -45,6 +45,9 @@ pub struct Kept {
     /// The folder in which that command runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub folder: Option<String>,
+    /// For Go tests: The subtests that must run. Without this key, no subtest may be skipped.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub must_run: Vec<String>,
     /// The value of `--guest`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guest: Option<String>,
@@ -159,6 +162,14 @@ impl Kept {
             return wrong_key("test", r#"expected a command that begins with "go", "test" or with "cargo", "test""#);
         }
 
+        if !self.must_run.is_empty() && self.test[0] != "go" {
+            return wrong_key("must_run", "only a Go test has subtests");
+        }
+        if let Some(name) = self.must_run.iter().find(|name| name.split('/').next() != Some(&self.property)) {
+            let what = format!("{name:?} is no subtest of {0}; expected a name such as \"{0}/case\"", self.property);
+            return wrong_key("must_run", what);
+        }
+
         let flags = schedule::KEYS.map(|key| key.replace('_', "-"));
         if let Some(key) = self.schedule.keys().find(|key| !flags.contains(key)) {
             let what = describe_unknown("part of the schedule", key, &flags.each_ref().map(String::as_str));
@@ -170,11 +181,13 @@ impl Kept {
             seeds: self.seeds,
             test: self.test.clone(),
             folder: self.folder.clone(),
+            must_run: self.must_run.clone(),
             schedule: self.schedule.clone(),
             ..Self::default()
         };
         if *self != keys_of_tests {
-            return wrong_key("test", "a test has only the keys `property`, `seeds`, `test`, `folder` and `schedule`");
+            let what = "a test has only the keys `property`, `seeds`, `test`, `folder`, `must_run` and `schedule`";
+            return wrong_key("test", what);
         }
         Ok(())
     }
@@ -182,6 +195,9 @@ impl Kept {
     fn check_cluster(&self) -> Checked {
         if self.folder.is_some() {
             return wrong_key("folder", "only a test has a `folder`");
+        }
+        if !self.must_run.is_empty() {
+            return wrong_key("must_run", "only a Go test has subtests");
         }
         if !self.schedule.is_empty() {
             return wrong_key("schedule", "only a test has a `schedule`; a cluster takes these keys in `set`");
@@ -221,6 +237,8 @@ mod tests {
             ("cluster = 'c.toml'", "test = ['rm', '-r']", 4, "begins with"),
             ("cluster = 'c.toml'", "test = ['go', 'test']", 4, "only the keys"),
             ("cluster = 'c.toml'", "test = ['go', 'test']\nschedule.interupt = '1/2'", 5, "available: interrupt"),
+            ("cluster = 'c.toml'", "test = ['go', 'test']\nmust_run = ['q/a']", 5, "no subtest of p"),
+            ("seeds = 3", "seeds = 3\nmust_run = ['p/a']", 4, "only a Go test"),
             ("[kept]", "nodes = 3\n[kept]", 5, "exactly one"),
             ("[kept.situation]", "[disk]\n[kept.situation]", 1, "must follow"),
         ] {

@@ -7,6 +7,7 @@
 
 use super::results::last_failure::LastFailure;
 use crate::kept::KeptFile;
+use crate::test::KeptTest;
 use quick_junit::TestSuite;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -25,8 +26,8 @@ pub(crate) struct Batch {
     earlier_suites: usize,
     /// The kept file that the command runs.
     pub(crate) kept_file: Option<String>,
-    /// The name of the test or the property whose failure that file keeps.
-    pub(crate) kept_property: Option<String>,
+    /// The test whose failure that file keeps.
+    pub(crate) kept_test: Option<KeptTest>,
 }
 
 impl Batch {
@@ -42,7 +43,7 @@ impl Batch {
             results: Arc::clone(&self.results),
             earlier_suites: results.suites.len(),
             kept_file: kept_file.map(|file| file.path.to_string_lossy().into_owned()),
-            kept_property: kept_file.map(|file| file.kept.property.clone()),
+            kept_test: kept_file.map(|file| KeptTest::of(&file.kept)),
         }
     }
 

@@ -16,7 +16,7 @@ use crate::Error;
 use crate::cluster::{Built, Engine, with_engine};
 use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_debug::MachineCode;
-use raftbox_debug::cover::{Coverage, LineCounter};
+use raftbox_debug::cover::{Coverage, HitsByBuild, LineCounter};
 use raftbox_programs::engine::{Kind, Programs};
 use raftbox_sim::engine::Abort;
 use raftbox_sim::engine::wasmtime::{Compiled, TakeProbe, Wasmtime};
@@ -75,6 +75,7 @@ impl ProbedNodes {
 pub(crate) struct CountedCluster {
     /// One for each module that is built from source.
     counters: Vec<LineCounter>,
+    hits: HitsByBuild,
     nodes: ProbedNodes,
 }
 
@@ -101,13 +102,14 @@ impl CountedCluster {
 
         // The lines of that seed have run now, so they lose their probes.
         let nodes = ProbedNodes::compile(&rebuild, &counters)?;
-        Ok(Self { counters, nodes })
+        Ok(Self { hits: HitsByBuild::of(&counters), counters, nodes })
     }
 
     /// Makes the seeds of a search run with the probes.
     pub(crate) fn take_over<'a>(&'a self, built: &'a Built, searchable: &mut Searchable<'a>) {
         let nodes = &self.nodes;
         let header_of_seed = |seed| built.header(seed);
+        searchable.probes = Some(&self.hits);
         searchable.create_worker = Box::new(move |twice| match nodes {
             ProbedNodes::Programs(kinds) => {
                 let new_engine = || Ok(Rc::new(Programs::new(kinds.clone())));

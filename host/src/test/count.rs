@@ -95,11 +95,7 @@ impl GoCounter {
             return Ok(read_verbose_run(run, selection));
         }
 
-        // The user sees nothing of an extra run.
-        let mut verbose = Settings { output_listener: None, keeps_files: None, hashes: false, ..settings.clone() };
-        verbose.args.retain(|arg| !is_verbosity_flag(arg));
-        verbose.args.insert(1, VERBOSE_FLAG.into());
-
+        let verbose = verbose_settings(settings);
         let count_seed_0 = || {
             let uninterrupted = Settings { interrupt: Default::default(), ..verbose.clone() };
             let seed_0_run = program.run(&uninterrupted, 0, Schedule::USUAL)?;
@@ -111,6 +107,14 @@ impl GoCounter {
         }
         Ok(read_verbose_run(&run_again(&verbose)?, selection))
     }
+}
+
+/// Returns the settings for an extra run of a Go program with `-v`. The user sees nothing of it.
+pub(super) fn verbose_settings(settings: &Settings) -> Settings {
+    let mut verbose = Settings { output_listener: None, keeps_files: None, hashes: false, ..settings.clone() };
+    verbose.args.retain(|arg| !is_verbosity_flag(arg));
+    verbose.args.insert(1, VERBOSE_FLAG.into());
+    verbose
 }
 
 fn is_verbosity_flag(arg: &str) -> bool {

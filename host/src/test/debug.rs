@@ -7,7 +7,7 @@ use super::runner::Runner;
 use crate::Error;
 use crate::debug::errors::{changed_run, convert};
 use crate::environment::Environment;
-use raftbox_debug::cover::LineCounter;
+use raftbox_debug::cover::{HitsByBuild, LineCounter};
 use raftbox_debug::{Subject, TestRuns, compare_tests};
 use raftbox_programs::Program;
 use raftbox_sim::engine::Abort;
@@ -40,6 +40,7 @@ impl Runner {
 
         // The lines of that seed are counted now. The next build has probes only for the others, so it runs faster.
         self.program = probed_program()?;
+        self.probes = Some(Box::new(HitsByBuild::of(std::slice::from_ref(counter))));
         Ok(())
     }
 

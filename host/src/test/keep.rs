@@ -30,6 +30,8 @@ pub(crate) struct KeptSchedule {
     pub(crate) measured: Measured<Overrides>,
     /// The further words of the command that select only the failing test. Empty if it needs the other tests.
     pub(crate) filter: Vec<String>,
+    /// The value of the key `must_run`.
+    pub(crate) must_run: Vec<String>,
 }
 
 impl Runner {
@@ -52,11 +54,13 @@ impl Runner {
             filter = self.filter_for(test);
         }
 
+        let must_run = runner.find_needed_subtests(test, seed)?;
+
         let create_worker =
             || -> RunSeed<'_, Overrides> { Box::new(|overrides, seed| runner.sample(test, overrides, seed)) };
         Sampler::with(limits, &create_worker, |sampler| {
             let Some(best) = sampler.choose(self.candidates(test, seed)?)? else { return Ok(None) };
-            Ok(Some(KeptSchedule { measured: sampler.measure(best)?, filter }))
+            Ok(Some(KeptSchedule { measured: sampler.measure(best)?, filter, must_run }))
         })
     }
 

@@ -16,6 +16,7 @@ use super::count::{self, GoCounter};
 use super::judge::{
     FailedTests, Judge, OutputJudge, RunInstance, WHOLE_PROGRAM, describe_failed_exit, send_to_listener,
 };
+use super::kept_test::KeptTest;
 use super::lab::{self, LabJudge};
 use super::{go, go_output, raft};
 use crate::Error;
@@ -35,6 +36,7 @@ use raftbox_toolchain::census::{Census, LeftOut, Reason};
 use raftbox_toolchain::go::harness as go_harness;
 use raftbox_toolchain::rust::harness as rust_harness;
 use raftbox_tools::error::wrong;
+use raftbox_tools::search::Probes;
 
 /// The most bytes of removed files that a run keeps for the user.
 const REMOVED_BYTES_MAX: usize = 256 << 20;
@@ -73,6 +75,10 @@ pub(crate) struct Runner {
     pub(super) scheduling: Scheduling,
     /// The user's words before and after the seed and the schedule, such as `["go test", " -run TestPop"]`.
     pub(super) command: [String; 2],
+    /// The test that must run, if the search is that of a kept file.
+    pub(crate) kept_test: Option<KeptTest>,
+    /// The probes in `program`, if it counts its lines.
+    pub(super) probes: Option<Box<dyn Probes + Send + Sync>>,
 }
 
 /// The result of [`Binary::compile`].
@@ -139,9 +145,17 @@ impl Binary {
             return Ok(Compiled::Nothing(self.left_out));
         }
 
-        let go_counter = GoCounter::default();
-        let runner = Runner { binary: self, program, isolation, go_counter, lab_field_names, scheduling, command };
-        Ok(Compiled::Tests(Box::new(runner)))
+        Ok(Compiled::Tests(Box::new(Runner {
+            binary: self,
+            program,
+            isolation,
+            go_counter: GoCounter::default(),
+            lab_field_names,
+            scheduling,
+            command,
+            kept_test: None,
+            probes: None,
+        })))
     }
 
     /// Rejects a `--vary` that would have no effect. It asks for legal but rare behaviours, such as a reused port.
@@ -469,6 +483,8 @@ impl Runner {
             lab_field_names: self.lab_field_names.clone(),
             scheduling,
             command: self.command.clone(),
+            kept_test: None,
+            probes: None,
         }
     }
 }

@@ -29,7 +29,7 @@ use raftbox_tools::hunt::ledger::{self, Before};
 use raftbox_tools::hunt::tally::Tally;
 use raftbox_tools::hunt::{DETERMINISM, Outcome};
 use raftbox_tools::scope::{Item, Topic};
-use raftbox_tools::search::{About, Searchable, Worker};
+use raftbox_tools::search::{About, Probes, Searchable, Worker};
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, Receiver};
 
@@ -62,6 +62,7 @@ impl Runner {
             about,
             run_name: names.current.clone(),
             inputs: Some(Box::new(Disks(runners.iter().map(|runner| &runner.binary.settings.disk).collect()))),
+            probes: first.probes.as_deref().map(|probes| probes as &dyn Probes),
             read_earlier_results: Box::new(move |ledger| {
                 Before::read_for_programs(ledger, &names.current, &names.in_release_0_1_2)
             }),
@@ -93,7 +94,7 @@ impl Runner {
                     judged.failures.push(Failure::new(DETERMINISM, Some(0), reason));
                 }
             }
-            builder.add(runner, judged, observer);
+            builder.add(runner, judged, observer)?;
         }
         Ok(builder.finish())
     }
@@ -143,7 +144,7 @@ impl Runner {
         }
 
         let mut builder = OutcomeBuilder::new(seed);
-        builder.add(self, judged, observer);
+        builder.add(self, judged, observer)?;
         Ok(builder.finish())
     }
 }
@@ -181,10 +182,11 @@ impl OutcomeBuilder {
     }
 
     /// Adds the run of one program, and then hands it to `observer`.
-    fn add(&mut self, runner: &Runner, judged: JudgedRun, observer: RunObserver<'_>) {
-        let JudgedRun { run, census, failures, lab_report, .. } = judged;
+    fn add(&mut self, runner: &Runner, judged: JudgedRun, observer: RunObserver<'_>) -> Result<(), Abort> {
         let outcome = &mut self.outcome;
         let seed = outcome.seed;
+        outcome.tally.recorded.merge(&runner.scope_of_kept_test(seed, &judged)?);
+        let JudgedRun { run, census, failures, lab_report, .. } = judged;
 
         // With the rotation, the order of the programs counts, and two equal digests do not cancel out.
         outcome.digest = Digest(outcome.digest.0.rotate_left(1) ^ run.digest().0);
@@ -216,6 +218,7 @@ impl OutcomeBuilder {
         }
 
         observer(run, lab_report);
+        Ok(())
     }
 
     /// Returns the outcome. Failures of determinism come first, and the others keep their order.

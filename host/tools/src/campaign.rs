@@ -324,6 +324,7 @@ impl<E: Engine<Turn>> Campaign<E> {
         // earlier results.
         let subject = Searchable {
             inputs: None,
+            probes: None,
             forecast: None,
             about: self.about(),
             run_name: String::new(),

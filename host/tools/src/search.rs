@@ -39,7 +39,7 @@ mod variables;
 
 pub use ledger_writer::record_search_without_program;
 pub use observer::Observer;
-pub use subject::{About, Inputs, Searchable, Worker};
+pub use subject::{About, FiredProbes, Inputs, Probes, Searchable, Worker};
 pub use summary::{Conclusion, Stop, Summary};
 
 use crate::error::{Error, wrong};
@@ -146,7 +146,7 @@ impl<'a> Search<'a> {
         self
     }
 
-    /// Starts no seed after this real time. That is no failure.
+    /// Starts no seed after this real time. Such a search passes only if each requested fault and check has happened.
     pub fn budget(mut self, budget: Duration) -> Self {
         self.settings.budget = Some(budget);
         self
@@ -254,6 +254,7 @@ impl<'a> Search<'a> {
             retried_seeds,
             ledger,
             inputs: subject.inputs.as_deref(),
+            probes: subject.probes,
             observer,
             stop: &stop,
             budget: settings.budget,

@@ -159,6 +159,7 @@ impl<'a> Session<'a> {
         match binary.compile(command.clone(), self.scheduling(), self.environment)? {
             Compiled::Tests(mut runner) => {
                 self.has_lab |= runner.is_lab();
+                runner.kept_test.clone_from(&self.options.execution.reports.batch.kept_test);
                 let counter = self.coverage.begin(&mut runner, self.options.seed_range().start, self.environment)?;
                 self.search(&runner, counter.as_ref(), about, out, err)
             }
@@ -401,7 +402,8 @@ impl<'a> Session<'a> {
     /// Prevents a pass if this command runs a *kept file*, a regression test from `raftbox keep`, but the test that the
     /// file names has not run.
     fn require_kept_test(&mut self, out: &mut dyn Write) -> Result<(), Error> {
-        let Some(test) = &self.options.execution.reports.batch.kept_property else { return Ok(()) };
+        let Some(kept_test) = &self.options.execution.reports.batch.kept_test else { return Ok(()) };
+        let test = &kept_test.name;
         let has_run = |summary: &Summary| summary.scope().items(Topic::TestName).any(|(name, _)| name == test);
         let is_pass = conclusion::exit_code(&self.summaries) == exit_code::SUCCESS;
         if !is_pass || self.has_lab || test == WHOLE_PROGRAM || self.summaries.iter().any(has_run) {

@@ -215,6 +215,42 @@ pub fn census(output: &str, selection: &str) -> Census {
     census
 }
 
+/// The way in which a test or a subtest has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TestResult {
+    /// It has run to its end without an error.
+    Passed,
+    /// It has reported an error, or one of its subtests has.
+    Failed,
+    /// It has called `t.Skip`.
+    Skipped,
+    /// Its process has ended first, for example by a deadlock.
+    Unfinished,
+}
+
+/// Returns the results of a test and of all its subtests, by their full names. `output` was printed with `-v`.
+#[must_use]
+pub fn results_of(test: &str, output: &str) -> BTreeMap<String, TestResult> {
+    const MARKERS: [(&str, TestResult); 4] = [
+        ("=== RUN   ", TestResult::Unfinished),
+        ("--- PASS: ", TestResult::Passed),
+        ("--- FAIL: ", TestResult::Failed),
+        ("--- SKIP: ", TestResult::Skipped),
+    ];
+
+    let mut results = BTreeMap::new();
+    for line in output.lines() {
+        for (marker, result) in MARKERS {
+            if let Some(name) = name_after(line, marker)
+                && name.split('/').next() == Some(test)
+            {
+                results.insert(name.to_owned(), result);
+            }
+        }
+    }
+    results
+}
+
 /// Returns the word after a marker. The marker need not begin the line: a test's own output can lack a line break.
 fn name_after<'a>(line: &'a str, marker: &str) -> Option<&'a str> {
     let (_, rest) = line.split_once(marker)?;

@@ -14,7 +14,7 @@
 
 use super::ledger_writer::LedgerWriter;
 use super::observer::{Observer, report_failures};
-use super::subject::{Forecast, Inputs};
+use super::subject::{Forecast, Inputs, Probes};
 use super::summary::{Stop, Summary};
 use crate::error::Error;
 use crate::hunt::Outcome;
@@ -41,6 +41,8 @@ pub(super) struct Collector<'a, I: Iterator<Item = u64>> {
     pub(super) ledger: LedgerWriter,
     /// The files that the programs read while they run, for the ledger.
     pub(super) inputs: Option<&'a dyn Inputs>,
+    /// The probes of `--cover`, for the ledger.
+    pub(super) probes: Option<&'a dyn Probes>,
     pub(super) observer: &'a mut dyn Observer,
     /// Once this is true, the threads start no more seeds.
     pub(super) stop: &'a AtomicBool,
@@ -116,7 +118,7 @@ impl<I: Iterator<Item = u64>> Collector<'_, I> {
 
     fn add_outcome(&mut self, outcome: Outcome) {
         // The ledger comes first, because its line leaves out the details that the summary has already.
-        self.ledger.write_outcome(&outcome, &self.summary, self.inputs);
+        self.ledger.write_outcome(&outcome, &self.summary, self.inputs, self.probes);
         if outcome.is_well() && self.retried_seeds.binary_search(&outcome.seed).is_ok() {
             self.summary.mended.insert(outcome.seed);
         }

@@ -2,7 +2,8 @@
 //!
 //! A ledger is a file with one line of JSON for each seed. A line names its *run*: the plan and the modules, without
 //! the seed. `hunt/ledger.rs` finds the seeds that passed under that name. This module then drops each pass that is
-//! outdated, because it had other checks, or because a file that the programs read has changed.
+//! outdated, because it had other checks, or because a file that the programs read has changed. With `--cover`, a pass
+//! is also outdated unless its search has counted the lines of the same build.
 //!
 //! To keep the lines short, a search writes its description and the hash of each file only once. They hold for all
 //! later lines of that search:
@@ -15,7 +16,7 @@
 //! 3     yes          a.json    skipped: another search begins here
 //! ```
 
-use super::subject::{About, Inputs, Searchable};
+use super::subject::{About, FiredProbes, Inputs, Probes, Searchable};
 use super::summary::{Stop, Summary};
 use crate::compat;
 use crate::error::{Error, wrong};
@@ -58,6 +59,9 @@ pub(super) struct Line {
     /// The hashes of the files and folders that programs have read or examined since the last line of the search.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     files: BTreeMap<String, String>,
+    /// With `--cover`: for each build, the probes for lines of code that have fired since the last line of the search.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    probes: FiredProbes,
     /// The first line that a search writes describes it, and so does a line without a result.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) search: Option<About>,
@@ -140,10 +144,12 @@ impl LedgerContent {
         Ok(Self { text, seeds })
     }
 
-    /// Drops the outdated passes, and adds up the counts of the others.
+    /// Drops the outdated passes, and adds up the counts of the others. The subject gets back their fired probes.
     fn into_valid_results(self, subject: &Searchable<'_>) -> EarlierResults {
         let Self { text, mut seeds } = self;
-        let accepts_undescribed = subject.about.accepts_passes_of(&compat::ledgers::undescribed_search());
+        let own_probes = subject.probes.map(Probes::fired).unwrap_or_default();
+        let accepts_undescribed =
+            own_probes.is_empty() && subject.about.accepts_passes_of(&compat::ledgers::undescribed_search());
 
         // Find the text of the last line of each seed. `None` stands for an outdated line.
         let mut last_lines = BTreeMap::new();
@@ -153,10 +159,14 @@ impl LedgerContent {
                 continue;
             }
             if let Some(earlier_search) = &line.search {
-                is_outdated = !subject.about.accepts_passes_of(earlier_search);
+                let has_same_probes = own_probes.keys().all(|build| line.probes.contains_key(build));
+                is_outdated = !has_same_probes || !subject.about.accepts_passes_of(earlier_search);
             }
             if !is_outdated && let Some(inputs) = subject.inputs.as_deref() {
                 is_outdated = line.has_changed_file(inputs);
+            }
+            if !is_outdated && let Some(probes) = subject.probes {
+                probes.restore(&line.probes);
             }
             last_lines.insert(line.entry.seed, if is_outdated { None } else { Some(line_text) });
         }
@@ -208,6 +218,8 @@ pub(super) struct LedgerWriter {
     write_error: Option<Error>,
     /// The files and folders that earlier lines of this search have dealt with.
     known_inputs: BTreeSet<PathBuf>,
+    /// The probes that earlier lines of this search have.
+    known_probes: FiredProbes,
 }
 
 impl LedgerWriter {
@@ -222,7 +234,13 @@ impl LedgerWriter {
         run_name: String,
         find_seeds: &dyn Fn(&str) -> Result<Before, usize>,
     ) -> Result<(Self, LedgerContent), Error> {
-        let mut writer = Self { run_name, file: None, write_error: None, known_inputs: BTreeSet::new() };
+        let mut writer = Self {
+            run_name,
+            file: None,
+            write_error: None,
+            known_inputs: BTreeSet::new(),
+            known_probes: FiredProbes::new(),
+        };
         let Some(path) = path else { return Ok((writer, LedgerContent::default())) };
 
         // Refuse an existing file that is no ledger. A device, such as `/dev/stdout`, is only written.
@@ -243,7 +261,13 @@ impl LedgerWriter {
     }
 
     /// Appends the result of a seed, which `summary` must not have yet.
-    pub(super) fn write_outcome(&mut self, outcome: &Outcome, summary: &Summary, inputs: Option<&dyn Inputs>) {
+    pub(super) fn write_outcome(
+        &mut self,
+        outcome: &Outcome,
+        summary: &Summary,
+        inputs: Option<&dyn Inputs>,
+        probes: Option<&dyn Probes>,
+    ) {
         let Some((ledger_path, _)) = &self.file else { return };
 
         let mut files = BTreeMap::new();
@@ -262,6 +286,7 @@ impl LedgerWriter {
             tally.to_mut().recorded.remove(Topic::TestName, name);
         }
 
+        let probes = probes.map(|probes| self.keep_new_probes(probes.fired())).unwrap_or_default();
         let is_first_line = summary.seeds == 0;
         let entry = Entry {
             run: self.run_name.clone(),
@@ -276,9 +301,22 @@ impl LedgerWriter {
             counts: tally.store(),
             covered: outcome.tally.coverage.beyond(&summary.tally.coverage),
             files,
+            probes,
             search: if is_first_line { Some(summary.about.clone()) } else { None },
             used_budget: false,
         });
+    }
+
+    /// Returns the probes that no earlier line of this search has. The first line names each build, even without any.
+    fn keep_new_probes(&mut self, fired: FiredProbes) -> FiredProbes {
+        let mut new_probes = fired.clone();
+        for (build, known) in std::mem::replace(&mut self.known_probes, fired) {
+            let numbers = &new_probes.remove(&build).unwrap_or_default() - &known;
+            if !numbers.is_empty() {
+                new_probes.insert(build, numbers);
+            }
+        }
+        new_probes
     }
 
     /// Ends the ledger of this search. Fails if any of its lines could not be written.
@@ -298,6 +336,7 @@ impl LedgerWriter {
                 counts: None,
                 covered: None,
                 files: BTreeMap::new(),
+                probes: FiredProbes::new(),
                 search: Some(summary.about.clone()),
                 used_budget,
             });

@@ -18,6 +18,7 @@ use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -40,6 +41,18 @@ pub trait Inputs {
     fn content(&self, path: &Path) -> Vec<u8>;
 }
 
+/// The numbers of the probes that have fired, by the hash of the build that has these probes.
+pub type FiredProbes = BTreeMap<String, BTreeSet<u32>>;
+
+/// The *probes* of `--cover`, each of which records that a line has run. The ledger keeps them, so that a resumed search
+/// also has the lines of the seeds that it skips.
+pub trait Probes {
+    /// Returns the probes that have fired so far, with an entry for each build.
+    fn fired(&self) -> FiredProbes;
+    /// Marks the probes that have fired in an earlier search.
+    fn restore(&self, earlier: &FiredProbes);
+}
+
 /// See [`Searchable::forecast`].
 pub(super) type Forecast<'a> = Box<dyn Fn(u64, u64) + 'a>;
 
@@ -53,6 +66,8 @@ pub struct Searchable<'a> {
     pub read_earlier_results: ReadLedger<'a>,
     /// The files of the host that its programs read. Guests read none.
     pub inputs: Option<Box<dyn Inputs + 'a>>,
+    /// Its probes, if the search counts lines.
+    pub probes: Option<&'a dyn Probes>,
     /// Creates the worker of a thread, which runs each seed twice or not.
     pub create_worker: CreateWorker<'a>,
     /// Receives the number of seeds that have started, and the number that will probably follow. The engine of programs

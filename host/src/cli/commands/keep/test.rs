@@ -39,7 +39,7 @@ pub(crate) fn draft(keeping: &Keeping<'_>, err: &mut dyn Write) -> Result<Ending
     Ending::of(found.map(|schedule| Some(draft_of(keeping, path, schedule?))))
 }
 
-fn draft_of(keeping: &Keeping<'_>, path: PathBuf, KeptSchedule { measured, filter }: KeptSchedule) -> Draft {
+fn draft_of(keeping: &Keeping<'_>, path: PathBuf, KeptSchedule { measured, filter, must_run }: KeptSchedule) -> Draft {
     let (overrides, measured) = split_off_candidate(measured);
     let current_folder = Path::new(".");
 
@@ -47,6 +47,7 @@ fn draft_of(keeping: &Keeping<'_>, path: PathBuf, KeptSchedule { measured, filte
     let kept = Kept {
         test: command_with_filter(keeping.failure.words(), &filter),
         folder: Some(relative_path(folder_of(&path), current_folder).to_string_lossy().into_owned()),
+        must_run,
         schedule,
         ..Kept::default()
     };
