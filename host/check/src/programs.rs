@@ -22,7 +22,7 @@
 //! | `recovery` | a success of the user's own client after the faults |
 //! | `liveness` | joins the evidence of recovery into one ruling |
 //! | `settling` | the time that the servers had to recover |
-//! | `calls` | the system calls that the machine lacks, and its limits |
+//! | `calls`, `machine_limits` | the system calls that the machine lacks, and its limits |
 //! | `members` | the voters and learners: the operator's changes complete, and all members know them |
 //! | `replicas` | the applied entries in the logs |
 //! | `own_assertions` | the programs' own assertions |
@@ -46,6 +46,7 @@ mod leaders;
 mod left_out;
 mod lines;
 mod liveness;
+mod machine_limits;
 mod majority;
 mod members;
 mod own_assertions;
@@ -83,6 +84,7 @@ use groups::Groups;
 use history::{PrintedHistory, entry_type};
 use leaders::Leaders;
 use lines::{LongLines, quote, resembles_entry};
+use machine_limits::MachineLimits;
 use majority::Majority;
 use members::Members;
 use own_assertions::OwnAssertions;
@@ -135,8 +137,8 @@ pub const MEMBERS_AGREE: &str = "members-agree";
 ///
 /// - Servers need: any log rule
 pub const LOG_RULES: &str = "log-rules";
-/// The programs stay within the limits of the simulated machine, such as its 4 GiB of addresses. If a program fails
-/// after it has reached such a limit, the run has no result instead of a failure.
+/// The programs stay within the limits of the simulated machine, such as its 4 GiB of addresses. If raftbox must
+/// stop a program at such a limit, or anything fails after one, the run has no result.
 ///
 /// - Servers need: nothing
 #[doc(hidden)]
@@ -180,6 +182,7 @@ pub struct Programs {
     clients: Clients,
     recovery: Recovery,
     unsupported_calls: UnsupportedCalls,
+    machine_limits: MachineLimits,
     members: Members,
     replicas: Replicas,
     assertions: OwnAssertions,
@@ -293,6 +296,7 @@ impl Programs {
     pub fn observe(&mut self, observed: &Observed<'_>) {
         self.compat_failures.take();
         self.last_event = observed.moment();
+        self.machine_limits.observe(observed);
 
         // The programs that the operator runs may fail, so its machine is not judged.
         if self.members.operating.machine.is_some_and(|machine| observed.event.node() == Some(machine)) {
@@ -390,10 +394,7 @@ impl Programs {
                 self.paused_loops.insert(location.to_owned());
                 return;
             }
-            Some(HostLine::Limit(limit)) => {
-                self.unsupported_calls.add_limit(self.last_event.number(), node, limit);
-                return;
-            }
+            Some(HostLine::Limit(_)) => return,
             Some(HostLine::Unsupported(call)) => self.unsupported_calls.add(self.last_event.number(), node, call),
             _ => {}
         }
@@ -459,13 +460,24 @@ impl Programs {
                 self.client_checks.add_result(self.last_event, property, holds, &text);
             }
             ClientLine::Undecided { property, why } => self.client_checks.add_undecided(property, &why),
+            ClientLine::IncompleteState { server, why } => self.client_checks.add_incomplete_state(server, &why),
             // `Replicas` has already taken a `State` line as the state of that server.
             ClientLine::State { .. } | ClientLine::Sends { .. } | ClientLine::Answer { .. } => {}
         }
     }
 
-    /// Ends the run. All clients must have ended by now.
+    /// Whether a limit of the simulated machine has stopped a program, so that the run must end.
+    #[must_use]
+    pub fn is_ended_by_limit(&self) -> bool {
+        self.machine_limits.have_ended_run()
+    }
+
+    /// Ends the run. All clients must have ended by now, unless a limit has cut the run short.
     pub fn finish(&mut self) {
+        if self.is_ended_by_limit() {
+            return;
+        }
+
         self.compat_failures.take();
         while let Some((node, unfinished_line)) = self.long_lines.pop() {
             self.dispatch_whole_line(node, &unfinished_line);

@@ -15,15 +15,16 @@
 //! `quirks` keeps the behaviour of an old release for its saved runs.
 
 use crate::operation::excerpt;
-use crate::rpc::Rpc;
+use crate::rpc::{Cut, Rpc};
 use crate::{Config, POLL_INTERVAL, RunInfo, report};
 use raftbox_observe::client_line::ClientLine;
+use raftbox_observe::host_line::MachineLimit;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Progress};
 use raftbox_observe::roster::Roster;
 use raftbox_programs::native::{NEVER, Nanos, NativeProcess, Purpose, RandomStream, START, SyscallResult};
 use raftbox_scenario::Admin;
 use raftbox_scenario::placeholder::fill_node;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// The pause between two requests for the state of a server.
@@ -88,6 +89,8 @@ pub(crate) struct BackgroundRequests {
     /// The applied index that all members must reach, once it is fixed.
     fixed_goal: Option<Goal>,
     last_state_error: Option<String>,
+    /// The servers whose last state the client could not read whole, each with the reason.
+    incomplete_states: BTreeMap<u32, String>,
 }
 
 impl BackgroundRequests {
@@ -109,7 +112,15 @@ impl BackgroundRequests {
         let servers = run_info.servers.iter().map(|server| server.node).collect();
         let progress = Progress::new(rules, has_built_in_rules, servers);
 
-        Self { jobs, rng, progress, polled_when_idle: BTreeSet::new(), fixed_goal: None, last_state_error: None }
+        Self {
+            jobs,
+            rng,
+            progress,
+            polled_when_idle: BTreeSet::new(),
+            fixed_goal: None,
+            last_state_error: None,
+            incomplete_states: BTreeMap::new(),
+        }
     }
 
     pub(crate) fn reseed(&mut self, seed: u64) {
@@ -238,14 +249,40 @@ impl BackgroundRequests {
     fn poll_call(&mut self, job: &mut Job, turn: &mut Turn<'_>) -> SyscallResult {
         let Some(call) = &mut job.call else { return Ok(()) };
         let Some((succeeds, text)) = call.poll_reply(turn.process, turn.config)? else { return Ok(()) };
+        let cut = call.cut;
         if let Some(call) = job.call.take() {
             call.close(turn.process);
         }
 
         match job.kind {
             JobKind::Admin(admin_index) => self.handle_admin_reply(job, admin_index, turn, succeeds, &text),
-            JobKind::State => self.handle_state_reply(job, turn, succeeds, &text),
+            JobKind::State if cut == Some(Cut::TooLong) => Err(turn.process.stop_at_limit(MachineLimit::Reply)),
+            JobKind::State => {
+                self.note_completeness(turn.run_info.servers[job.server_index].node, turn.config, cut, &text);
+                self.handle_state_reply(job, turn, succeeds, &text)
+            }
         }
+    }
+
+    /// Remembers whether the last reply of a server to `state` can show that the server has caught up.
+    fn note_completeness(&mut self, server: u32, config: &Config, cut: Option<Cut>, text: &str) {
+        let hides_index = config.applied.is_some() && text.len() > STATE_BYTES_MAX;
+        if cut.is_some() {
+            self.incomplete_states.insert(server, format!("its reply to `state` is cut off ({text})"));
+        } else if hides_index && !config.dialect.quirks.accepts_cut_replies {
+            let why = format!("`log.applied` cannot read its reply to `state`, which has over {STATE_BYTES_MAX} bytes");
+            self.incomplete_states.insert(server, why);
+        } else {
+            self.incomplete_states.remove(&server);
+        }
+    }
+
+    /// Returns the line for a member whose incomplete state can be the reason why the members do not converge.
+    pub(crate) fn incomplete_state(&mut self, config: &Config, run_info: &RunInfo, now: Nanos) -> Option<ClientLine> {
+        let mut states = self.incomplete_states.iter();
+        let (&server, why) = states.find(|(server, _)| run_info.roster.server(**server).is_member())?;
+        let line = ClientLine::IncompleteState { server, why: why.clone() };
+        if self.is_done(config, run_info, now) { None } else { Some(line) }
     }
 
     fn handle_admin_reply(

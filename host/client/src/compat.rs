@@ -61,6 +61,12 @@ pub struct Quirks {
     pub(crate) advises_answer_to_adapters: bool,
     /// A run without a successful compare-and-set is inconclusive, even if its final reads or writes fail too.
     pub(crate) failed_cas_hides_standstill: bool,
+
+    // Until release 0.1.7.
+    /// A reset or the limit of 1 MiB ends a body without a length, and the client goes on after a reply that is too long.
+    pub(crate) accepts_cut_replies: bool,
+    /// The history does not say that a write counts as failed only by the usual meaning of its status.
+    pub(crate) trusts_statuses: bool,
 }
 
 impl Quirks {
@@ -71,6 +77,7 @@ impl Quirks {
         let before_0_1_5 = version < Version::V0_1_5;
         let before_0_1_6 = version < Version::V0_1_6;
         let before_0_1_7 = version < Version::V0_1_7;
+        let before_0_1_8 = version < Version::V0_1_8;
 
         Self {
             plain_workload: before_0_1_3,
@@ -96,6 +103,9 @@ impl Quirks {
             hides_unsent_operations: before_0_1_7,
             advises_answer_to_adapters: before_0_1_7,
             failed_cas_hides_standstill: before_0_1_7,
+
+            accepts_cut_replies: before_0_1_8,
+            trusts_statuses: before_0_1_8,
         }
     }
 }

@@ -115,6 +115,12 @@ impl Dialect {
         }
     }
 
+    /// Whether any list of the user has this status.
+    pub(crate) fn lists(&self, status: u16) -> bool {
+        let lists = [&self.missing, &self.mismatch, &self.rejected, &self.unknown];
+        lists.into_iter().flatten().any(|pattern| parse_status(pattern) == Some(status))
+    }
+
     /// Returns the final meaning of a reply, given the `usual` one that follows from the protocol alone.
     pub(crate) fn reconsider(&self, action: Action, status: Option<u16>, text: &str, usual: Reply) -> Reply {
         if let Some(reply) = self.configured_meaning(action, status, text) {

@@ -419,6 +419,10 @@ impl<'a> Client<'a> {
             report(self.process, &ClientLine::Unsent(unsent))?;
         }
 
+        if let Some(line) = self.background.incomplete_state(&self.config, &self.run_info, self.process.now()) {
+            report(self.process, &line)?;
+        }
+
         // With a wrong cluster file, the replies prove nothing about the servers.
         if let Some(error) = self.config_error() {
             return report(self.process, &ClientLine::Mistake(error));

@@ -8,9 +8,10 @@
 //!
 //! Neither has a timeout here, because the scheduler ends the process if it takes too long.
 
-use crate::rpc::Rpc;
+use crate::rpc::{Cut, Rpc};
 use crate::{Config, POLL_INTERVAL, RunInfo};
-use raftbox_programs::native::{Errno, Host, NEVER, NativeProcess, SyscallError, SyscallResult};
+use raftbox_observe::host_line::MachineLimit;
+use raftbox_programs::native::{Host, NEVER, NativeProcess, SyscallError, SyscallResult};
 use raftbox_scenario::placeholder::{PEER, replace, unescape};
 
 const EXIT_REQUEST_FAILED: u32 = 1;
@@ -53,7 +54,7 @@ pub(crate) async fn set_up(
         if succeeds {
             return Ok(());
         }
-        if call.end_reason != Some(Errno::Refused) {
+        if !call.was_refused() {
             return Err(SyscallError::Exit(EXIT_REQUEST_FAILED));
         }
         call.close(process);
@@ -76,6 +77,9 @@ async fn call_and_print(
         }
         process.yield_to_cluster(NEVER).await?;
     };
+    if call.cut == Some(Cut::TooLong) {
+        return Err(process.stop_at_limit(MachineLimit::Reply));
+    }
 
     // A good status is not enough: the text can still report a failure.
     if succeeds
@@ -85,7 +89,7 @@ async fn call_and_print(
     }
 
     // Omit the usual hint about the port: the operator also asks servers that are still starting.
-    if call.end_reason == Some(Errno::Refused) {
+    if call.was_refused() {
         text = "connection refused".into();
     }
     process.print(format!("{}\n", text.trim_end()).as_bytes())?;

@@ -195,6 +195,16 @@ impl Protocol {
         }
     }
 
+    /// Returns the status of a complete reply, if it is a 4xx about which the user's cluster file says nothing.
+    pub(crate) fn unlisted_client_error(&self, action: Action, bytes: &[u8], dialect: &Dialect) -> Option<u16> {
+        let is_closed = true;
+        let (Self::Http(..), Ok(Some((status @ 400..500, body)))) = (self, http::response(bytes, is_closed)) else {
+            return None;
+        };
+        let is_listed = dialect.lists(status) || dialect.configured_meaning(action, Some(status), &body).is_some();
+        if is_listed { None } else { Some(status) }
+    }
+
     /// Returns the meaning of the reply to an operation and an excerpt of it, or `None` if it is incomplete.
     pub(crate) fn parse_reply(
         &self,
@@ -344,6 +354,18 @@ mod tests {
         assert_eq!(reply(Action::Read, 200, r#"{"all": []}"#), Reply::Value(None));
         let replies = [reply(CAS, 200, "NO"), reply(CAS, 503, ""), reply(CAS, 421, "it moved")];
         assert_eq!(replies, [Reply::Mismatch, Reply::Rejected, Reply::Unknown]);
+    }
+
+    #[test]
+    fn only_a_client_error_that_the_user_has_not_listed_is_a_guess() {
+        let [mismatch, rejected] = [vec!["409".into()], vec!["421".into(), "busy".into()]];
+        let dialect = Dialect { mismatch, rejected, ..Dialect::default() };
+        let replies = [(400, ""), (429, "later"), (400, "busy"), (421, ""), (409, ""), (307, ""), (200, "false")];
+        let guesses = replies.map(|(status, body)| {
+            let bytes = format!("HTTP/1.0 {status} X\r\n\r\n{body}");
+            http("").unlisted_client_error(CAS, bytes.as_bytes(), &dialect)
+        });
+        assert_eq!(guesses, [Some(400), Some(429), None, None, None, None, None]);
     }
 
     #[test]

@@ -26,7 +26,9 @@ use crate::readers::ReadState;
 use crate::workload::Completion;
 use crate::{Calls, Client, Config, Protocol, REPLY_BYTES_MAX, describe_errno, report};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
+use raftbox_observe::host_line::MachineLimit;
 use raftbox_programs::native::{Errno, Host, NEVER, Nanos, START, SocketId, SyscallError, SyscallResult};
+use raftbox_scenario::Workload;
 use serde_json::{Value, json};
 use std::borrow::Cow;
 
@@ -253,6 +255,9 @@ impl Client<'_> {
         match protocol.parse_reply(request.operation, &request.received, is_closed, dialect) {
             None if is_closed => Err(Errno::Reset.into()),
             None if request.received.len() > REPLY_BYTES_MAX => {
+                if !dialect.quirks.accepts_cut_replies {
+                    return Err(self.process.stop_at_limit(MachineLimit::Reply));
+                }
                 if dialect.is_strict() {
                     self.unclear_reply = Some("cannot read a reply of more than 1 MiB; set a shorter `for`".into());
                 }
@@ -303,6 +308,9 @@ impl Client<'_> {
         if *reply == Reply::Mismatch {
             fields += self.mismatch_field(operation, received);
         }
+        if matches!(reply, Reply::Rejected | Reply::Mismatch) {
+            fields += &self.assumed_status_field(operation, received);
+        }
         if outcome.has_error {
             fields += &error_field(text);
         }
@@ -325,6 +333,20 @@ impl Client<'_> {
             r#", "mismatch": "assumed""#
         } else {
             r#", "mismatch": true"#
+        }
+    }
+
+    /// Returns the field by which the history says that a write has failed only by the usual meaning of its status.
+    fn assumed_status_field(&self, operation: Operation, received: &[u8]) -> String {
+        let Config { protocol, dialect, kind, .. } = &self.config;
+        // The read of a queue removes an element.
+        let is_write = operation.action != Action::Read || *kind == Workload::Queue;
+        if !is_write || dialect.quirks.trusts_statuses {
+            return String::new();
+        }
+        match protocol.unlisted_client_error(operation.action, received, dialect) {
+            Some(status) => format!(r#", "assumed_status": {status}"#),
+            None => String::new(),
         }
     }
 

@@ -37,6 +37,7 @@ const ANSWER: &str = "answer to order ";
 const SUCCEEDS: &str = " succeeds at ";
 const FAILS: &str = " fails at ";
 const STATE: &str = "state of ";
+const INCOMPLETE_STATE: &str = "incomplete state of ";
 const HOLDS: &str = " holds: ";
 const IS_VIOLATED: &str = " is violated: ";
 const IS_UNDECIDED: &str = " is undecided: ";
@@ -59,6 +60,8 @@ pub enum ClientLine {
     Answer { id: u32, text: String },
     /// A server has replied to the request for its state.
     State { server: NodeId, state: String },
+    /// The client ends without knowing whether a server has caught up, because it could not read all of its state.
+    IncompleteState { server: NodeId, why: String },
     /// The result for one of the [`CHECKS`].
     Check { property: &'static str, holds: bool, text: String },
     /// The client cannot decide one of the [`CHECKS`]. Its history is still true.
@@ -110,6 +113,7 @@ impl fmt::Display for ClientLine {
             Self::Answer { id, text } => write!(f, "{ANSWER}{id}: {text}"),
             Self::Undecided { property, why } => write!(f, "{property}{IS_UNDECIDED}{why}"),
             Self::State { server, state } => write!(f, "{STATE}S{server}: {state}"),
+            Self::IncompleteState { server, why } => write!(f, "{INCOMPLETE_STATE}S{server}: {why}"),
             Self::Check { property, holds, text } => {
                 write!(f, "{property}{}{text}", if *holds { HOLDS } else { IS_VIOLATED })
             }
@@ -129,6 +133,9 @@ impl FromStr for ClientLine {
         }
         if let Some((server, request)) = line.strip_prefix(SENDS).and_then(server_and_reply) {
             return Ok(Self::Sends { server, request });
+        }
+        if let Some((server, why)) = line.strip_prefix(INCOMPLETE_STATE).and_then(server_and_reply) {
+            return Ok(Self::IncompleteState { server, why });
         }
         if let Some((id, text)) = parse_answer(line) {
             return Ok(Self::Answer { id, text: text.into() });
@@ -214,6 +221,7 @@ mod tests {
             (ClientLine::Answer { id: 7, text: "not swapped".into() }, "answer to order 7: not swapped"),
             (ClientLine::State { server: 3, state: "index: 7".into() }, "state of S3: index: 7"),
             (ClientLine::Undecided { property: REPLIES, why: "a".into() }, "client-replies is undecided: a"),
+            (ClientLine::IncompleteState { server: 3, why: "a: b".into() }, "incomplete state of S3: a: b"),
             (check(true), "etcd-watch holds: a: b"),
             (check(false), "etcd-watch is violated: a: b"),
         ] {

@@ -23,7 +23,7 @@ pub enum HostLine<'a> {
     Loop(&'a str),
     /// A call fails, and the program goes on.
     Unsupported(UnsupportedCall<'a>),
-    /// A request fails because the machine is too small, and the program goes on.
+    /// The program has reached a limit of the machine.
     Limit(MachineLimit),
     /// Any other message, such as the reason why the host ends the program.
     Other(&'a str),
@@ -93,11 +93,67 @@ pub enum MachineLimit {
     FileSize,
     /// The number of child processes.
     Children,
+    /// Huge mappings overlap, so an access to one can reach another. The host cannot see whether that happens.
+    OverlappingMappings,
+    /// The native stack of the host.
+    Stack,
+    /// The events that a machine of a cluster causes in one simulated second.
+    Events,
+    /// The bytes of all messages in flight.
+    MessagesInFlight,
+    /// The host's memory for the disk of a machine in a cluster.
+    DiskMemory,
+    /// The host's memory for the files of a test.
+    TestFiles,
+    /// The output of a test.
+    Output,
+    /// The size of a reply to the built-in client.
+    Reply,
 }
 
 impl MachineLimit {
+    const ALL: [Self; 11] = [
+        Self::Memory,
+        Self::FileSize,
+        Self::Children,
+        Self::OverlappingMappings,
+        Self::Stack,
+        Self::Events,
+        Self::MessagesInFlight,
+        Self::DiskMemory,
+        Self::TestFiles,
+        Self::Output,
+        Self::Reply,
+    ];
+
     fn parse(text: &str) -> Option<Self> {
-        [Self::Memory, Self::FileSize, Self::Children].into_iter().find(|limit| limit.to_string() == text)
+        Self::ALL.into_iter().find(|limit| limit.to_string() == text)
+    }
+
+    /// Returns the limit that a printed line reports.
+    #[must_use]
+    pub fn in_line(line: &[u8]) -> Option<Self> {
+        let text = line.strip_prefix(LIMIT.as_bytes())?;
+        Self::parse(str::from_utf8(text).ok()?)
+    }
+
+    /// Whether the run ends at this limit. After any other, the program goes on, and can still pass.
+    #[must_use]
+    pub fn ends_run(self) -> bool {
+        !matches!(self, Self::Memory | Self::FileSize | Self::Children | Self::OverlappingMappings)
+    }
+
+    /// Describes the limit with its remedy, to follow the word "needs".
+    #[must_use]
+    pub fn with_advice(self) -> String {
+        let advice = match self {
+            Self::OverlappingMappings => "let it map at most 1 GiB of each file",
+            Self::Events => "each printed line, write and packet is one, so let it log less, or look for a busy loop",
+            Self::DiskMemory => "let it write less, or raise that key if this computer has the memory",
+            Self::Reply => "set a shorter `for`, or let the servers answer with less, such as a hash for `state`",
+            _ => return self.to_string(),
+        };
+        format!("{self}; {advice}")
     }
 }
 
@@ -108,6 +164,14 @@ impl fmt::Display for MachineLimit {
             Self::Memory => "more than 4 GiB of addresses for its memory and its mappings",
             Self::FileSize => "a file of more than 2 GiB",
             Self::Children => "more than 64 child processes at once",
+            Self::OverlappingMappings => "several mappings of about 2 GiB, and these overlap",
+            Self::Stack => "a deeper call stack",
+            Self::Events => "more than 1 million events in a simulated second",
+            Self::MessagesInFlight => "more than 1 GiB of packets in flight",
+            Self::DiskMemory => "more data on its disk than `disk.memory` allows",
+            Self::TestFiles => "more than 2 GiB of data in its files",
+            Self::Output => "more than 64 MiB of output",
+            Self::Reply => "to read a reply of more than 1 MiB",
         };
         write!(f, "{need}, which is a limit of raftbox")
     }

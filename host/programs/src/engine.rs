@@ -252,7 +252,7 @@ impl ProgramNode {
             Ending::Interrupted => return Err(Abort("the run was interrupted".into())),
             other => {
                 // A limit can end the program at once. The checkers need its line, or they would blame the program.
-                let printed = if kernel.console.limit.is_some() { kernel.console.take() } else { Vec::new() };
+                let printed = if kernel.limits.reached.is_empty() { Vec::new() } else { kernel.console.take() };
                 machine.record_output(&printed).and(Err(Stop::Forbidden(other.describe().unwrap_or_default())))
             }
         };

@@ -106,6 +106,16 @@ pub(crate) enum Device {
     Pipe,
 }
 
+/// Sets the length of a file's bytes, and fills it with zeros.
+fn resize_lazily(bytes: &mut Vec<u8>, len: usize) {
+    if len / 2 > bytes.len() {
+        // Databases reserve large files. New memory is zero already, and costs nothing until it is used.
+        let old = std::mem::replace(bytes, vec![0; len]);
+        bytes[..old.len()].copy_from_slice(&old);
+    }
+    bytes.resize(len, 0);
+}
+
 /// A file, a folder, a symbolic link or a device.
 #[derive(Debug)]
 pub(crate) struct Inode {
@@ -126,6 +136,8 @@ pub(crate) struct Inode {
     pub(crate) unsynced: Vec<UnsyncedChange>,
     /// The number of its content on the simulated disk, once it is there.
     disk_file: Option<u32>,
+    /// The bytes of all writes to it.
+    written_bytes: u64,
 }
 
 impl Inode {
@@ -226,6 +238,7 @@ impl Files {
             open_count: 0,
             unsynced: Vec::new(),
             disk_file: None,
+            written_bytes: 0,
         });
         self.inodes.len() - 1
     }
@@ -484,6 +497,11 @@ impl Files {
         }
     }
 
+    /// Returns an upper bound of the data that programs have written, and not removed. Reserved space does not count.
+    pub(crate) fn data_bytes(&self) -> u64 {
+        (0..self.inodes.len()).map(|inode| self.inodes[inode].written_bytes.min(self.size(inode))).sum()
+    }
+
     /// Returns the bytes of a file. This loads a mounted one.
     pub(crate) fn bytes(&mut self, inode: InodeId) -> SyscallResult<&mut Vec<u8>> {
         self.assert_alive(inode);
@@ -512,13 +530,7 @@ impl Files {
         self.mappings.mark_stale(inode, size..old_size);
         self.notify_watchers(inode, event::MODIFY);
 
-        let bytes = self.bytes(inode)?;
-        if len / 2 > bytes.len() {
-            // Databases reserve large files. New memory is zero already, and costs nothing until it is used.
-            let old = std::mem::replace(bytes, vec![0; len]);
-            bytes[..old.len()].copy_from_slice(&old);
-        }
-        bytes.resize(len, 0);
+        resize_lazily(self.bytes(inode)?, len);
         self.set_mtime(inode, now);
         Ok(())
     }
@@ -533,9 +545,10 @@ impl Files {
         self.remember_for_undo(inode, start, end)?;
         let bytes = self.bytes(inode)?;
         if end > bytes.len() {
-            bytes.resize(end, 0);
+            resize_lazily(bytes, end);
         }
         bytes[start..end].copy_from_slice(new);
+        self.inodes[inode].written_bytes += new.len() as u64;
 
         self.mappings.mark_stale(inode, offset..end_offset);
         self.set_mtime(inode, now);

@@ -16,6 +16,7 @@
 //! | `filesystem` | changes of files |
 //! | `sharing` | copies of descriptors |
 //! | `console` | the output |
+//! | `limits` | the limits that a real machine does not have |
 //! | `family` | the table of processes |
 //! | `executables` | the programs that a test can start |
 //! | `failpoints` | the lines that a Go program has marked for faults, with etcd's tool gofail |
@@ -27,6 +28,7 @@ pub(crate) mod executables;
 mod failpoints;
 pub(crate) mod family;
 mod filesystem;
+mod limits;
 pub(crate) mod machine;
 mod monitor;
 mod sharing;
@@ -48,6 +50,7 @@ use crate::schedule::interrupt::{Interrupter, Sites};
 use crate::settings::Settings;
 use console::Console;
 use family::Family;
+use limits::Limits;
 use machine::{HostsChange, Machine};
 use raftbox_check::facts::RaftFacts;
 use raftbox_event::Micros;
@@ -76,6 +79,7 @@ pub(crate) struct Kernel {
     /// The files that the programs have written, if they are wanted.
     pub(crate) captured_files: Option<CapturedFiles>,
     pub(crate) console: Console,
+    pub(crate) limits: Limits,
     /// The output of a companion, until the main program of its machine prints it.
     pub(crate) companion_output: Vec<u8>,
     /// The source lines of a test's busy loops that raftbox has paused, so that time could pass.
@@ -135,6 +139,7 @@ impl Kernel {
             files: settings.initial_files(&quirks)?,
             captured_files: settings.keeps_files.map(CapturedFiles::new),
             console: Console::new(settings.output_listener.clone()),
+            limits: Limits::default(),
             companion_output: Vec::new(),
             paused_loops: BTreeSet::new(),
             facts,
@@ -205,13 +210,6 @@ impl Kernel {
         }
         self.paused_loops.insert(location);
         Ok(())
-    }
-
-    /// Reports that a request of the program fails only because this machine is smaller than a real one.
-    pub(crate) fn note_limit(&mut self, limit: MachineLimit) {
-        if !self.quirks.limits_are_silent {
-            self.console.note_limit(limit);
-        }
     }
 
     /// Lets the time of a `sched_yield` pass.
@@ -285,7 +283,12 @@ impl Kernel {
             }
         }
 
-        self.console.print(bytes)?;
+        if let Err(too_much) = self.console.print(bytes) {
+            if !self.quirks.fewer_limits {
+                self.note_limit(MachineLimit::Output);
+            }
+            return Err(too_much);
+        }
         let now = self.elapsed_micros();
         if let Some(monitor) = &mut self.monitor {
             monitor.printed(now, pid, bytes);

@@ -23,6 +23,7 @@ use crate::net::tcp::Address;
 use crate::process::{Ended, Execution, Process};
 use companion::Companion;
 use raftbox_event::{NodeId, Order};
+use raftbox_observe::host_line::MachineLimit;
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::ProgramBoot;
 use std::pin::Pin;
@@ -100,6 +101,11 @@ impl NativeProcess {
     /// Returns the *orders* since the last call: client operations that the scenario's script asks this program for.
     pub fn take_orders(&mut self) -> Vec<Order> {
         self.process.kernel.machine.as_mut().map(|machine| machine.take_orders()).unwrap_or_default()
+    }
+
+    /// Ends the run without a result. The program must return the error.
+    pub fn stop_at_limit(&mut self, limit: MachineLimit) -> SyscallError {
+        SyscallError::Ended(self.process.kernel.stop_at_limit(limit))
     }
 
     /// Writes to the standard output.

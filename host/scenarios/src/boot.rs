@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 
 /// The size of a disk, unless the scenario has one.
 const DEFAULT_DISK_SIZE: Size = Size(4 << 30);
+/// The most data on a disk, unless the scenario says otherwise. Three full disks take about 3 GiB of the host.
+const DEFAULT_DISK_MEMORY: Size = Size(512 << 20);
 
 /// The settings of a program's machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,6 +82,8 @@ pub struct DiskRules {
     pub names: NameRule,
     /// The most bytes of the files.
     pub size: u64,
+    /// The most bytes of data that the host holds for the disk.
+    pub memory: u64,
     /// Whether the data of a failed sync stays unsaved after a restart of the program.
     pub stale_cache: bool,
 }
@@ -106,7 +110,12 @@ impl ProgramBoot {
         Self {
             seed,
             schedule: scenario.schedule(),
-            disk: DiskRules { names, size: disk.size.unwrap_or(DEFAULT_DISK_SIZE).0, stale_cache: disk.stale_cache },
+            disk: DiskRules {
+                names,
+                size: disk.size.unwrap_or(DEFAULT_DISK_SIZE).0,
+                memory: disk.memory.unwrap_or(DEFAULT_DISK_MEMORY).0,
+                stale_cache: disk.stale_cache,
+            },
             date_offset: clock.offset_seconds(),
             healed: duration.0,
             settle: settle.0,

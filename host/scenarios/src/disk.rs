@@ -31,6 +31,10 @@ pub struct Disk {
     /// For programs: The disk space for the files that a machine writes to, from 1 MiB to 16 GiB. Default: `"4GiB"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub size: Option<Size>,
+    /// For programs: The most data that raftbox holds for one disk, from 1 MiB to 16 GiB. A run that needs more has no
+    /// result. It takes about twice as much of your computer's memory. Default: `"512MiB"`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub memory: Option<Size>,
     /// For programs: Whether the data of a failed sync stays unsaved even after the program has restarted, as on ext4.
     /// Few programs survive that.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -87,13 +91,17 @@ impl Disk {
         let keys = [
             ("names", self.names.is_some()),
             ("size", self.size.is_some()),
+            ("memory", self.memory.is_some()),
             ("stale_cache", self.stale_cache),
             ("rot", !self.rot.is_empty()),
         ];
         refuse_keys_of_programs(has_programs, "disk", &keys)?;
 
-        if let Some(size) = self.size.filter(|size| !(1 << 20..=16 << 30).contains(&size.0)) {
-            return wrong_key("disk.size", format!("size is {size}; expected at least 1MiB and at most 16GiB"));
+        for (key, size) in [("size", self.size), ("memory", self.memory)] {
+            if let Some(size) = size.filter(|size| !(1 << 20..=16 << 30).contains(&size.0)) {
+                let what = format!("{key} is {size}; expected at least 1MiB and at most 16GiB");
+                return wrong_key(format!("disk.{key}"), what);
+            }
         }
 
         for (index, NodeDisk { node, .. }) in self.node.iter().enumerate() {
@@ -115,6 +123,7 @@ impl Default for Disk {
             node: Vec::new(),
             names: None,
             size: None,
+            memory: None,
             stale_cache: false,
             rot: Vec::new(),
         }

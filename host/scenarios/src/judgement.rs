@@ -25,7 +25,7 @@ pub use known::{Acceptance, Known};
 
 use crate::Scenario;
 use crate::expectation::Expectation;
-use raftbox_check::programs::PROGRAMS;
+use raftbox_check::programs::{MACHINE_LIMITS, PROGRAMS};
 use raftbox_check::{Breach, BreachKind, LibraryBug, Ruling, Status, is_only_shown};
 use raftbox_event::Endpoint;
 use raftbox_event::sorted::SharedSort as _;
@@ -159,9 +159,13 @@ pub fn failures(
     };
     let is_expected = |property: &str| expected_violations.iter().any(|expected| expected == property);
 
+    // After a limit of the simulated machine, a run shows nothing about the expectations.
+    let is_limited = rulings.iter().any(|ruling| ruling.property == MACHINE_LIMITS);
+
     // An expected violation can leave other properties undecided. In a run of programs, each property must still be
     // decided, unless a program is expected to fail.
-    let must_decide_all = expected_violations.is_empty() || (scenario.has_programs() && !is_expected(PROGRAMS));
+    let must_decide_all =
+        is_limited || expected_violations.is_empty() || (scenario.has_programs() && !is_expected(PROGRAMS));
 
     let mut failures = Vec::new();
     for ruling in rulings {
@@ -176,7 +180,7 @@ pub fn failures(
                 failures.push(Failure::from(Breach::clone(breach)));
             }
             // In a live run, an unmet expectation reports this case.
-            Status::Held if is_expected(property) && is_replay => {
+            Status::Held if is_expected(property) && is_replay && !is_limited => {
                 let what = "expected a violation, but the property held";
                 failures.push(Failure::new(property, Some(last_event), what.into()));
             }
@@ -189,7 +193,7 @@ pub fn failures(
     failures.shared_sort_by_key(|failure| failure.event.unwrap_or(u64::MAX));
 
     for expectation in expectations.unwrap_or_default() {
-        if !expectation.is_met() {
+        if !expectation.is_met() && !is_limited {
             failures.push(Failure::new(EXPECTATION, Some(last_event), expectation.to_string()));
         }
     }

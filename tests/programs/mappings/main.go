@@ -32,8 +32,17 @@ func must[T any](value T, err error) T {
 }
 
 func openStore() store {
+	return openStoreOfSize(mappedSize)
+}
+
+// openShortStore maps as much, but its file ends before the next mapping begins.
+func openShortStore() store {
+	return openStoreOfSize(1 << 20)
+}
+
+func openStoreOfSize(size int64) store {
 	file := must(os.CreateTemp("", ""))
-	check(file.Truncate(mappedSize))
+	check(file.Truncate(size))
 	return store{file, must(syscall.Mmap(int(file.Fd()), 0, mappedSize, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED))}
 }
 
@@ -100,6 +109,16 @@ func main() {
 		file := must(os.CreateTemp("", ""))
 		must(syscall.Mmap(int(file.Fd()), 0, 10<<30, syscall.PROT_READ, syscall.MAP_SHARED))
 		check(file.Truncate(300 << 20))
+	case "jumps":
+		// This offset of the first mapping is the start of the second.
+		stores := openStores(2)
+		stores[0].memory[72<<20] = 1
+		stores[1].expect(0, 0)
+	case "fails-alone":
+		openStore().expect(0, 1)
+	case "fails-with-short-files":
+		openShortStore()
+		openShortStore().expect(0, 1)
 	case "too-many":
 		openStores(8)
 	}

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"hash/crc32"
 	"log"
+	"net"
 	"net/http"
 	"os"
 	"os/signal"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -50,6 +52,24 @@ func serve(pattern string, answer func(number int) any) {
 		number, _ := strconv.Atoi(r.PathValue("number"))
 		_ = json.NewEncoder(w).Encode(answer(number))
 	})
+}
+
+// serveUnsized answers with some filler and the server's number, without a length. With "reset", the number never arrives.
+func serveUnsized(w http.ResponseWriter, r *http.Request) {
+	connection, _, err := http.NewResponseController(w).Hijack()
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer connection.Close()
+
+	size, _ := strconv.Atoi(r.PathValue("size"))
+	fmt.Fprint(connection, "HTTP/1.0 200 OK\r\n\r\n", strings.Repeat("a", size))
+	if r.PathValue("end") == "reset" {
+		time.Sleep(20 * time.Millisecond)
+		_ = connection.(*net.TCPConn).SetLinger(0)
+		return
+	}
+	fmt.Fprint(connection, os.Args[1])
 }
 
 func follow() {
@@ -91,6 +111,7 @@ func main() {
 	go serveRegisters()
 	serveMembers()
 	join()
+	http.HandleFunc("GET /unsized/{end}/{size}", serveUnsized)
 	serve("GET /state", func(int) any { return elements })
 	serve("GET /all", func(int) any { return map[string]any{"count": len(elements), "all": elements} })
 	serve("GET /changes/{number}", func(from int) any { return changes[from:] })

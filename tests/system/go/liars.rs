@@ -74,7 +74,7 @@ fn check_protocol(can_reject: bool, client: impl Fn(&str) -> Option<String>) {
 fn each_reply_of_http_is_judged() {
     check_protocol(true, |workload| {
         let mismatch = if matches!(workload, "register" | "lock") { "\nmismatch = [409]" } else { "" };
-        Some(http(workload) + mismatch)
+        Some(http(workload) + mismatch + "\nrejected = [400]")
     });
 }
 
@@ -115,6 +115,17 @@ fn a_violation_that_rests_on_a_default_status_gives_no_result() {
 
     let (said, code) = run(&(http("register") + "\nrejected = [409]"), "register", "cas", "mismatch");
     assert_eq!(code, 0, "{said}");
+
+    // The same holds for a write that gets the status 400, and yet takes effect.
+    for (workload, operation) in [("register", "write"), ("register", "delete"), ("queue", "read"), ("lock", "write")] {
+        let mismatch = if workload == "queue" { "" } else { "\nmismatch = [409]" };
+        let client = http(workload) + mismatch;
+        let (said, code) = run(&client, workload, operation, "rejected");
+        assert!(code == 3 && said.contains("`unknown = [400]`"), "{workload}, {operation}: {said}");
+
+        let (said, code) = run(&(client + "\nunknown = [400]"), workload, operation, "rejected");
+        assert_eq!(code, 0, "{workload}, {operation}: {said}");
+    }
 
     // Any other violation needs no guess.
     let (said, code) = run(&http("register"), "register", "cas", "done");

@@ -27,6 +27,17 @@ fn a_server_that_outgrows_its_wide_mappings_has_no_result() {
 }
 
 #[test]
+fn a_failure_has_no_result_only_if_one_mapping_can_reach_another() {
+    let (said, code) = run("jumps");
+    assert!(code == 3 && said.contains("these overlap"), "{said}");
+
+    for mode in ["fails-alone", "fails-with-short-files"] {
+        let (said, code) = run(mode);
+        assert!(code == 1 && !said.contains("overlap"), "{mode}: {said}");
+    }
+}
+
+#[test]
 fn a_file_that_outgrows_a_mapping_of_more_than_4_gib_gives_no_result() {
     let (said, code) = run("outgrows-a-huge-mapping");
     assert!(code == 3 && said.contains("can have only 256 MiB"), "{said}");

@@ -25,7 +25,7 @@ fn run(bug: &str, program: &str, client: &str) -> (String, i32) {
 fn command(bug: &str, program: &str, client: &str, words: &str) -> (String, i32) {
     needs_go();
     let source = in_checkout("tests/programs/replicas");
-    let protocol = if client.starts_with("protocol") { "" } else { "protocol = 'http'" };
+    let protocol = if client.starts_with("protocol") { "" } else { "protocol = 'http'\nrejected = [421]" };
     let text = format!(
         "nodes = 3\nfor = '3s'\nsettle = '5s'\ndraw.bug = ['{bug}']\nfaults.bridge = {{ every = '1s', lasts = '300ms' }}\n\
          [program]\ngo = {source:?}\nargs = ['{{node}}', '{{bug}}']\n{program}\n[client]\n{protocol}\n{client}"
@@ -84,6 +84,22 @@ fn a_request_that_never_succeeds_is_reported() {
     );
     let (said, code) = run("none", "", &format!("{SET}state = 'GET /typo'"));
     assert!(code == 3 && said.contains("no server has answered `state`"), "{said}");
+}
+
+#[test]
+fn a_cut_reply_is_never_taken_for_a_whole_one() {
+    // The states of the servers differ only in their last byte, and the replies have no length.
+    for (path, code, text) in [
+        ("whole/500000", 1, "the states differ"),
+        ("whole/3000000", 3, "a reply of more than 1 MiB"),
+        ("reset/10", 3, "its reply to `state` is cut off"),
+    ] {
+        let (said, actual) = run("none", "", &format!("workload = 'none'\nstate = 'GET /unsized/{path}'"));
+        assert!(actual == code && said.contains(text), "{path}: {said}");
+    }
+
+    let (said, code) = run("none", "", &SET.replace("/all", "/unsized/whole/3000000"));
+    assert!(code == 3 && said.contains("a reply of more than 1 MiB"), "{said}");
 }
 
 #[test]

@@ -81,7 +81,7 @@ impl Programs {
     /// The printed history with its verdict, if there is one.
     #[must_use]
     pub fn judged(&self) -> Option<Judged> {
-        let JudgedHistory { ruling, operations, failed, contradiction } = self.judge_history()?;
+        let JudgedHistory { ruling, operations, failed, contradiction, .. } = self.judge_history()?;
         Some(Judged { verdict: ruling.verdict(), operations, failed, contradiction })
     }
 }

@@ -19,7 +19,7 @@ use super::{Answer, Call, History, Operation, collections, entry, form, log_line
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use super::entry::Mismatch;
+use super::entry::{EntryType, Trust};
 pub use super::form::Mistake;
 pub use super::times::Order;
 
@@ -143,7 +143,7 @@ pub fn value(text: &str) -> Result<Option<Vec<u8>>, String> {
 /// The first mistake.
 pub fn parse(text: &str) -> Result<Recorded, Mistake> {
     let is_ours = is_written_by_raftbox(text);
-    build(read_any_format(text)?, is_ours, Order::AsWritten, Mismatch::Certain)
+    build(read_any_format(text)?, is_ours, Order::AsWritten, Trust::USUAL)
 }
 
 /// Reads a history, and sorts its entries if their times contradict their [order](Recorded::order).
@@ -158,25 +158,30 @@ pub fn parse_by_time(text: &str) -> Result<Recorded, Mistake> {
         return Err(Mistake { line: *line, what: format!("the time seems to go back to {time}; {what}") });
     }
     let order = times::sort_if_needed(&mut parsed.entries);
-    build(parsed, is_written_by_raftbox(text), order, Mismatch::Certain)
+    build(parsed, is_written_by_raftbox(text), order, Trust::USUAL)
 }
 
 /// Reads the lines of JSON that programs have printed. The web page calls only this reader, so its WebAssembly module
 /// needs no code for the other formats.
 #[doc(hidden)]
 pub fn parse_printed(text: &str) -> Result<Recorded, Mistake> {
-    parse_printed_trusting(text, Mismatch::Certain)
+    parse_printed_trusting(text, Trust::USUAL)
 }
 
-/// Like [`parse_printed`]. A failed compare-and-set counts as one that found another value if its field `mismatch` is
-/// at least as sure as `trusted`.
-pub(crate) fn parse_printed_trusting(text: &str, trusted: Mismatch) -> Result<Recorded, Mistake> {
+/// Like [`parse_printed`], with more or less trust in the guesses of the client.
+pub(crate) fn parse_printed_trusting(text: &str, trust: Trust<'_>) -> Result<Recorded, Mistake> {
     let is_ours = false;
-    build(maps::read_entries(text, form::Syntax::Json)?, is_ours, Order::AsWritten, trusted)
+    build(maps::read_entries(text, form::Syntax::Json)?, is_ours, Order::AsWritten, trust)
+}
+
+/// Returns each operation that has failed by an assumed status in printed lines, as its name and that status.
+pub(crate) fn assumed_statuses(text: &str) -> BTreeSet<(String, u16)> {
+    let entries = maps::read_entries(text, form::Syntax::Json).unwrap_or_default().entries;
+    entries.iter().filter_map(|entry| entry.assumed_status.map(|status| (entry.f.to_string(), status))).collect()
 }
 
 /// Returns the process and the type of each entry in such a line. An unreadable line has none.
-pub(crate) fn printed_entry_types(line: &str) -> impl Iterator<Item = (entry::Process<'static>, entry::EntryType)> {
+pub(crate) fn printed_entry_types(line: &str) -> impl Iterator<Item = (entry::Process<'static>, EntryType)> {
     let entries = maps::read_entries(line, form::Syntax::Json).unwrap_or_default().entries;
     entries.into_iter().map(|entry| (entry.process.into_owned(), entry.kind))
 }
@@ -192,7 +197,7 @@ fn read_any_format(text: &str) -> Result<entry::Entries<'_>, Mistake> {
 }
 
 /// Turns entries into a history. `is_ours` says whether raftbox has written them.
-fn build(parsed: entry::Entries<'_>, is_ours: bool, order: Order, trusted: Mismatch) -> Result<Recorded, Mistake> {
+fn build(parsed: entry::Entries<'_>, is_ours: bool, order: Order, trust: Trust<'_>) -> Result<Recorded, Mistake> {
     let entry::Entries { mut entries, ignored, are_pairs, has_versions, mut left_out, .. } = parsed;
     if entries.is_empty() {
         return Err(match ignored {
@@ -206,6 +211,9 @@ fn build(parsed: entry::Entries<'_>, is_ours: bool, order: Order, trusted: Misma
         has_list_transactions |= collections::unwrap_transaction(entry)?;
         // raftbox leaves out operations without effect, so a failed compare-and-set found another value.
         entry.fail_means_mismatch |= is_ours;
+        if entry.assumed_status.is_some_and(|status| trust.doubted_statuses.contains(&status)) {
+            entry.kind = EntryType::Info;
+        }
     }
     let lines = identifying_lines(&entries, are_pairs);
 
@@ -222,7 +230,7 @@ fn build(parsed: entry::Entries<'_>, is_ours: bool, order: Order, trusted: Misma
 
     let collections = collections::rewrite(&mut entries, &pairs, has_list_transactions)?;
     for entry in &mut entries {
-        entry.fail_means_mismatch |= entry.mismatch.is_some_and(|mismatch| mismatch <= trusted);
+        entry.fail_means_mismatch |= entry.mismatch.is_some_and(|mismatch| mismatch <= trust.mismatch);
     }
     let (mut history, failed) = pairing::build_history(&entries, &pairs)?;
     if !is_ours {

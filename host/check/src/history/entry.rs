@@ -35,6 +35,8 @@ pub(super) struct Entry<'a> {
     pub(super) fail_means_mismatch: bool,
     /// The optional field `mismatch`, by which a single `:fail` says that it found another value.
     pub(super) mismatch: Option<Mismatch>,
+    /// The optional field `assumed_status`: the HTTP status by whose usual meaning a client has chosen `:fail`.
+    pub(super) assumed_status: Option<u16>,
     /// The optional fields `time` and `index`, by which entries can be ordered.
     pub(super) time: Option<Time>,
     pub(super) index: Option<Time>,
@@ -58,6 +60,20 @@ impl Mismatch {
             _ => None,
         }
     }
+}
+
+/// The guesses of a client that a reading of its history accepts.
+#[derive(Clone, Copy)]
+pub(crate) struct Trust<'a> {
+    /// A failed operation has found another value if its field `mismatch` is at least this sure.
+    pub(crate) mismatch: Mismatch,
+    /// An operation that has failed with one of these assumed statuses has an unknown result instead.
+    pub(crate) doubted_statuses: &'a [u16],
+}
+
+impl Trust<'_> {
+    /// Each entry means what its type says, and only certain mismatches count.
+    pub(crate) const USUAL: Self = Self { mismatch: Mismatch::Certain, doubted_statuses: &[] };
 }
 
 impl Entry<'_> {

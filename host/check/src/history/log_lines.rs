@@ -70,6 +70,7 @@ fn parse_line(text: &str, line: u64) -> Result<ParsedLine<'_>, Mistake> {
                 value,
                 fail_means_mismatch: !has_error && is_old_log(prefix),
                 mismatch: None,
+                assumed_status: None,
                 time: None,
                 index: None,
             })

@@ -98,6 +98,15 @@ fn take_mismatch(fields: &mut Fields<'_>) -> Option<Mismatch> {
     Some(mismatch)
 }
 
+/// Removes the field `assumed_status`, if it has a status.
+fn take_assumed_status(fields: &mut Fields<'_>) -> Option<u16> {
+    let position = fields.iter().position(|(name, _)| name.name() == Some("assumed_status"))?;
+    let Form::Number(digits) = &fields[position].1 else { return None };
+    let status = digits.parse().ok()?;
+    fields.remove(position);
+    Some(status)
+}
+
 /// The names and the values of the fields of a map.
 type Fields<'a> = Vec<(Form<'a>, Form<'a>)>;
 
@@ -149,6 +158,7 @@ fn add_entry<'a>(parsed: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<
 
     let can_mismatch = kind == EntryType::Fail && matches!(&*f, "cas" | "acquire" | "release");
     let mismatch = if can_mismatch { take_mismatch(&mut other_fields) } else { None };
+    let assumed_status = if kind == EntryType::Fail { take_assumed_status(&mut other_fields) } else { None };
 
     let returns_value = kind == EntryType::Ok && matches!(&*f, "read" | "get" | "dequeue" | "drain");
     let missing =
@@ -185,6 +195,7 @@ fn add_entry<'a>(parsed: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<
         value,
         fail_means_mismatch: false,
         mismatch,
+        assumed_status,
         time,
         index,
     });

@@ -179,6 +179,7 @@ impl<'a> Operation<'a> {
             value: value.cloned().unwrap_or(Form::Nil),
             fail_means_mismatch: false,
             mismatch: None,
+            assumed_status: None,
             time,
             index: None,
         };

@@ -1,13 +1,12 @@
-//! Withdraws the violations that raftbox's simulated machine can have caused itself.
+//! Withdraws the violations that a missing system call can have caused.
 //!
-//! That machine lacks some system calls, and has limits that Linux does not have. For example, `sync(2)` does nothing
-//! there. A server that relies on it loses data in a crash, but would not on Linux. Such a run has no result.
+//! The simulated machine lacks some calls. For example, `sync(2)` does nothing there. A server that relies on it loses
+//! data in a crash, but would not on Linux. Such a run has no result.
 
-use super::MACHINE_LIMITS;
 use crate::{Ruling, Status};
 use raftbox_event::{Endpoint, EventNumber, NodeId};
 use raftbox_observe::Observed;
-use raftbox_observe::host_line::{MachineLimit, UnsupportedCall};
+use raftbox_observe::host_line::UnsupportedCall;
 use std::collections::BTreeSet;
 
 #[derive(Clone, Debug, Default)]
@@ -17,8 +16,6 @@ pub(super) struct UnsupportedCalls {
     /// it did nothing.
     first_sync: Option<(EventNumber, NodeId)>,
     first_crash_after_sync: Option<EventNumber>,
-    /// The first request that has exceeded a limit, with its event and its machine.
-    first_limit: Option<(EventNumber, NodeId, MachineLimit)>,
 }
 
 impl UnsupportedCalls {
@@ -29,35 +26,15 @@ impl UnsupportedCalls {
         self.names.insert(call.to_string());
     }
 
-    pub(super) fn add_limit(&mut self, event: EventNumber, node: NodeId, limit: MachineLimit) {
-        self.first_limit.get_or_insert((event, node, limit));
-    }
-
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         if observed.is_crash() && self.first_sync.is_some() {
             self.first_crash_after_sync.get_or_insert(observed.number());
         }
     }
 
-    /// Takes back the violations that raftbox itself can have caused. The run then has no result.
-    pub(super) fn withdraw_if_caused_by_machine(&self, rulings: &mut Vec<Ruling>) {
-        for ruling in rulings.iter_mut() {
-            self.withdraw_if_caused_by_sync(ruling);
-        }
-
-        // On Linux the request would have succeeded, so nothing after it says how the program behaves there.
-        let Some((event, node, limit)) = self.first_limit else { return };
-        let count = rulings.len();
-        rulings.retain(|ruling| ruling.breach().is_none_or(|breach| breach.event < event));
-        if rulings.len() < count {
-            let why = format!("{} needs {limit}", Endpoint::of_node(node));
-            rulings.push(Ruling::new(MACHINE_LIMITS, Status::Unknown(why)));
-        }
-    }
-
     /// A rule on the *facts* that Raft nodes report sees at once that data was not synced. Any other rule can notice
     /// that only after a crash.
-    fn withdraw_if_caused_by_sync(&self, ruling: &mut Ruling) {
+    pub(super) fn withdraw_if_caused_by_sync(&self, ruling: &mut Ruling) {
         if let Some((event, node)) = self.first_sync
             && let Some(breach) = ruling.breach().filter(|breach| breach.event > event)
             && (breach.is_from_facts() || self.first_crash_after_sync.is_some_and(|crash| crash < breach.event))

@@ -3,14 +3,17 @@
 //! The client runs inside the simulation, and prints a line for each result. A property can get many results in one
 //! run. Its *ruling* is the first violation, or else the first undecided result, or else a pass.
 
+use super::MEMBER_CATCHES_UP;
 use crate::{Breach, Ruling, Status};
-use raftbox_event::printable;
+use raftbox_event::{NodeId, printable};
 use raftbox_observe::EventRef;
 use std::collections::BTreeMap;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct ClientChecks {
     by_property: BTreeMap<&'static str, Results>,
+    /// Replaces the ruling on `member-catches-up` if the client could not read all of a server's state.
+    pub(super) incomplete_state: Option<Ruling>,
 }
 
 #[derive(Clone, Debug)]
@@ -39,6 +42,11 @@ impl ClientChecks {
         if matches!(results.status, Status::Held) {
             results.status = Status::Unknown(printable(why).into_owned());
         }
+    }
+
+    pub(super) fn add_incomplete_state(&mut self, server: NodeId, why: &str) {
+        let why = format!("cannot tell whether S{server} has caught up: {}", printable(why));
+        self.incomplete_state = Some(Ruling::new(MEMBER_CATCHES_UP, Status::Unknown(why)));
     }
 
     pub(super) fn rulings(&self) -> impl Iterator<Item = Ruling> {

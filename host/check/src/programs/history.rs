@@ -4,12 +4,15 @@
 //! these lines with [`entry_in`], and collects them in a [`PrintedHistory`]. At the end of the run, that parses them
 //! like a file, and checks their linearizability.
 //!
+//! The built-in client must guess what a 4xx status means, unless the cluster file lists it. A violation counts only if
+//! it remains without those guesses. Otherwise the run has no result, and the user is asked to list the status.
+//!
 //! The parser and the checker know an entry only by its line number in that text, from 1. This file translates line
 //! numbers back to the events of the run, and to their times.
 
 use super::disks::Disks;
 use super::{Clients, HISTORY};
-use crate::history::entry::{EntryType, Mismatch};
+use crate::history::entry::{EntryType, Mismatch, Trust};
 use crate::history::judgement::{InconclusiveReason, Judgement};
 use crate::history::linearizability::{Counterexample, Options, Verdict};
 use crate::history::{Answer, Call, History, Operation, edn, shown, stale};
@@ -20,7 +23,7 @@ use raftbox_event::{Micros, printable};
 use raftbox_observe::EventRef;
 use raftbox_observe::log_line::LogLine;
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Whether a line is an entry of a history, such as `{"process": 0, "type": "invoke", "f": "read", "key": "x"}`.
 ///
@@ -119,31 +122,40 @@ impl PrintedHistory {
             return Some(JudgedHistory::without_operations(ruling));
         }
 
-        // A client can only assume that a rejected compare-and-set has found another value. A violation counts only if
-        // it remains without such guesses.
-        let judged = self.judge_trusting(Mismatch::Assumed, disks, clients, some_may_lag)?;
-        let Some(breach) = judged.ruling.breach() else { return Some(judged) };
-        let mut without_guesses = self.judge_trusting(Mismatch::Certain, disks, clients, some_may_lag)?;
-        if !without_guesses.ruling.is_violated() {
-            without_guesses.ruling.status = Status::Unknown(format!(
+        let judge = |trust: Trust<'_>| self.judge_trusting(trust, disks, clients, some_may_lag);
+        let trusting = judge(Trust { mismatch: Mismatch::Assumed, ..Trust::USUAL })?;
+        let Some(breach) = trusting.ruling.breach() else { return Some(trusting) };
+
+        let guesses = edn::assumed_statuses(&self.text());
+        let mut judged = judge(Trust::USUAL)?;
+        if judged.ruling.is_violated() {
+            let statuses: BTreeSet<u16> = guesses.iter().map(|(_, status)| *status).collect();
+            let judge_doubting = |doubted_statuses: &[u16]| judge(Trust { doubted_statuses, ..Trust::USUAL });
+            judged = without_assumed_statuses(judged, Vec::from_iter(statuses), &judge_doubting)?;
+        } else {
+            // A client can only assume that a rejected compare-and-set has found another value.
+            judged.ruling.status = Status::Unknown(format!(
                 "raftbox takes the status 409 or 412 for \"found another value\", and then {}. If the status means only \
                  that, list it in `mismatch`. If it can mean other conflicts, list it in `rejected`",
                 breach.sentence
             ));
         }
-        Some(without_guesses)
+
+        let has_lock = guesses.iter().any(|(operation, _)| operation == "acquire" || operation == "release");
+        judged.may_have_forgotten_owner = has_lock && !judged.ruling.is_violated();
+        Some(judged)
     }
 
-    /// Judges the history with the mismatches that are at least as sure as `trusted`.
+    /// Judges the history with some of the client's guesses.
     fn judge_trusting(
         &self,
-        trusted: Mismatch,
+        trust: Trust<'_>,
         disks: &Disks,
         clients: &Clients,
         some_may_lag: bool,
     ) -> Option<JudgedHistory> {
         let first_entry = self.entries.first()?;
-        let mut recorded = match edn::parse_printed_trusting(&self.text(), trusted) {
+        let mut recorded = match edn::parse_printed_trusting(&self.text(), trust) {
             Ok(recorded) => recorded,
             Err(mistake) => {
                 let moment = self.event_of_line(mistake.line).unwrap_or(first_entry.moment);
@@ -188,6 +200,7 @@ impl PrintedHistory {
             operations: self.with_event_numbers(unfiltered.as_ref().unwrap_or(&history.operations)),
             failed: self.with_event_numbers(recorded.failed()),
             contradiction,
+            may_have_forgotten_owner: false,
         })
     }
 
@@ -272,6 +285,45 @@ impl PrintedHistory {
     }
 }
 
+/// Judges a `violated` history again, in case the writes that have failed with these `statuses` can have taken effect.
+fn without_assumed_statuses(
+    mut violated: JudgedHistory,
+    mut statuses: Vec<u16>,
+    judge_doubting: &dyn Fn(&[u16]) -> Option<JudgedHistory>,
+) -> Option<JudgedHistory> {
+    if statuses.is_empty() {
+        return Some(violated);
+    }
+    let breach = violated.ruling.breach()?;
+    let doubting = judge_doubting(&statuses)?;
+
+    // If only a later violation remains, the first one can be the result of a guess.
+    if let Some(certain) = doubting.ruling.breach() {
+        return Some(if certain.event == breach.event { violated } else { doubting });
+    }
+
+    // Name only the statuses that decide.
+    for status in statuses.clone() {
+        let others = Vec::from_iter(statuses.iter().copied().filter(|other| *other != status));
+        if !others.is_empty() && !judge_doubting(&others)?.ruling.is_violated() {
+            statuses = others;
+        }
+    }
+
+    // In `rejected`, these two would also turn each read of a missing key into an error.
+    let means_absent = statuses.iter().all(|status| matches!(status, 404 | 410));
+    let key = if means_absent { "missing" } else { "rejected" };
+    let why = format!(
+        "this failure rests on the guess that a write with the status {} has no effect. If it can have one, add \
+         `unknown = {statuses:?}` to [client]. If it cannot, add `{key} = {statuses:?}`. With that guess, {}",
+        Vec::from_iter(statuses.iter().map(u16::to_string)).join(" or "),
+        breach.sentence
+    );
+    violated.ruling.status = Status::Unknown(why);
+    violated.contradiction = None;
+    Some(violated)
+}
+
 fn key_and_written_value(operation: &Operation) -> Option<(&[u8], &[u8])> {
     let (Call::Put(value) | Call::CompareAndSet(_, value)) = &operation.call else { return None };
     Some((&operation.key, value))
@@ -293,11 +345,19 @@ pub struct JudgedHistory {
     pub failed: Vec<Operation>,
     /// Why the history is not linearizable, if it is not.
     pub contradiction: Option<Contradiction>,
+    /// Whether a wrong guess can have left a lock to an owner that the client never releases.
+    pub(super) may_have_forgotten_owner: bool,
 }
 
 impl JudgedHistory {
     /// The result for a history that was not parsed.
     fn without_operations(ruling: Ruling) -> Self {
-        Self { ruling, operations: Vec::new(), failed: Vec::new(), contradiction: None }
+        Self {
+            ruling,
+            operations: Vec::new(),
+            failed: Vec::new(),
+            contradiction: None,
+            may_have_forgotten_owner: false,
+        }
     }
 }

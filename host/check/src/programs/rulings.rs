@@ -7,7 +7,9 @@
 //! reason why a failure does not count, such as a disk fault. The *settle window* is the time after the faults in which
 //! the cluster must recover. A `Breach` is a violation.
 
-use super::{ELECTION_SAFETY, JudgedHistory, LIVENESS, LOG_RULES, MEMBER_CATCHES_UP, Programs};
+use super::{
+    ELECTION_SAFETY, JudgedHistory, LIVENESS, LOG_RULES, MACHINE_LIMITS, MEMBER_CATCHES_UP, PROGRAMS, Programs,
+};
 use crate::excuse::{ExcuseReason, Excuses};
 use crate::facts::JudgedFacts;
 use crate::{Breach, Caveat, Excuse, Missing, Ruling, Status, add_ruling, state_machine_safety, term_monotonic};
@@ -26,6 +28,12 @@ const OPTIONAL_PROPERTIES: [(&str, &str); 6] = [
 
 /// The most important rules that only facts can show.
 const RULES_NEEDING_FACTS: [&str; 3] = ["election-restriction", "saved-before-reply", "commit-rule"];
+
+/// Whether a violation says that the clients get no successes: during the faults, or by their exit after them.
+fn is_lack_of_progress(breach: &Breach) -> bool {
+    let is_client = matches!(breach.culprit, Some(Endpoint::Client(_)));
+    breach.property == LIVENESS || (breach.property == PROGRAMS && is_client)
+}
 
 impl Programs {
     /// Judges the printed history, if there is one. This search can take long.
@@ -71,7 +79,14 @@ impl Programs {
         rulings.extend(self.log_rules_ruling());
         rulings.extend(history.map(|history| history.ruling.clone()));
 
-        self.unsupported_calls.withdraw_if_caused_by_machine(&mut rulings);
+        // A lock that the client has left to a forgotten owner blocks all its later operations.
+        if history.is_some_and(|history| history.may_have_forgotten_owner) {
+            rulings.retain(|ruling| !ruling.breach().is_some_and(is_lack_of_progress));
+        }
+        for ruling in &mut rulings {
+            self.unsupported_calls.withdraw_if_caused_by_sync(ruling);
+        }
+        self.machine_limits.withdraw_later_violations(&mut rulings);
         for ruling in &mut rulings {
             if let Status::Violated(breach) = &mut ruling.status {
                 let bug = self.facts.library_bug(breach);
@@ -116,6 +131,11 @@ impl Programs {
 
     /// The properties that a cluster of several servers lacks among its `rulings`, each with what switches it on.
     pub(crate) fn disabled_properties(&self, rulings: &[Ruling]) -> Vec<(&'static str, String)> {
+        // Such a run can lack a ruling that its file has switched on.
+        if rulings.iter().any(|ruling| ruling.property == MACHINE_LIMITS) {
+            return Vec::new();
+        }
+
         let has_several_servers = self.groups.server_groups.len() > 1;
         let is_off = |property: &str| has_several_servers && rulings.iter().all(|ruling| ruling.property != property);
         let facts = self.judged_facts();
@@ -179,6 +199,10 @@ impl Programs {
 
     /// Judges the members that must catch up. If a disk fault excuses one, the others are judged without it.
     fn catch_up_ruling(&self, excuses: &mut Excuses) -> Option<Ruling> {
+        if let Some(undecided) = &self.client_checks.incomplete_state {
+            return Some(undecided.clone());
+        }
+
         let settle_window = self.settle_window.as_ref()?;
         let is_over = self.exits.have_ended_well();
         let mut judged: Vec<NodeId> =

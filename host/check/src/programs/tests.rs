@@ -49,6 +49,33 @@ fn a_printed_history_is_judged_and_other_lines_are_not() {
 }
 
 #[test]
+fn a_violation_counts_only_if_it_remains_without_assumed_statuses() {
+    let write = |value: u32, result: &str| {
+        let entry = |kind| format!(r#"{{"process": 0, "f": "write", "key": "x", "value": {value}, "type": {kind}}}"#);
+        vec![entry(r#""invoke""#), entry(result)]
+    };
+    let read_of = |value| vec![READ.to_owned(), read(value)];
+    let judge = |operations: &[Vec<String>]| {
+        let lines = [write(1, r#""ok""#), read_of(1), operations.concat()].concat();
+        history(&Vec::from_iter(lines.iter().map(String::as_str))).unwrap().1
+    };
+    let guessed = [write(2, r#""fail", "assumed_status": 400"#), write(3, r#""fail", "assumed_status": 421"#)].concat();
+
+    assert_eq!(judge(&[guessed.clone(), read_of(1)]), Verdict::Pass);
+    assert!(matches!(judge(&[write(2, r#""fail""#), read_of(2)]), Verdict::Violated { .. }));
+    for (reads, key) in
+        [(read_of(2), "`unknown = [400]`"), ([read_of(2), read_of(3)].concat(), "`unknown = [400, 421]`")]
+    {
+        let Verdict::Unknown { why } = judge(&[guessed.clone(), reads]) else { panic!("{key}") };
+        assert!(why.contains(key), "{why}");
+    }
+
+    // The read of 2 rests on the guess, and the later read of 1 is stale in any case.
+    let Verdict::Violated { event, .. } = judge(&[guessed, read_of(2), read_of(1)]) else { panic!() };
+    assert_eq!(event, 12);
+}
+
+#[test]
 fn two_leaders_of_a_term_are_found_in_the_logs() {
     let judge = |lines: &[(NodeId, &str)], server_groups: [usize; 2]| {
         let mut programs = Programs::new(server_groups.into(), Logs::new(2, Vec::new()), None);

@@ -264,7 +264,9 @@ impl Faults {
             Effect::Trapped { .. } => {
                 self.restarts.on_failure(node);
                 let text = format!("{} traps and is down", self.name_with_build(node));
-                let details = "its guest panicked or broke a rule";
+                let is_program = self.files.is_some();
+                let details =
+                    if is_program { "raftbox stopped its program" } else { "its guest panicked or broke a rule" };
                 story.add('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Trap)).explain(details);
             }
             // A program gets an error from its disk.

@@ -325,6 +325,9 @@ impl Scene<'_> {
             Effect::Halted { node, code, reason } => {
                 format!("{} halts: {} (code {code})", self.name_with_role(node), String::from_utf8_lossy(reason))
             }
+            Effect::Trapped { .. } if self.tables.programs.is_some() => {
+                format!("{who} traps and is down: raftbox stopped its program")
+            }
             Effect::Trapped { node } => {
                 format!("{} traps and is down: its guest panicked or broke a rule", self.name_with_role(node))
             }

@@ -136,6 +136,11 @@ pub(crate) struct Quirks {
     /// No note names the file of a failed write.
     pub(crate) failed_writes_name_no_file: bool,
 
+    // Until release 0.1.7.
+    /// Only the limits of memory, file size and children are reported: the first one, when the program next waits. Disks
+    /// can fill the host's memory, and the other limits trap the program.
+    pub(crate) fewer_limits: bool,
+
     // Programs that were built for an earlier schedule.
     /// Loops are paused by the rules in `v0_1_4`, and frequent reads of the clock get no shorter steps.
     pub(crate) guesses_waiting_loops: bool,
@@ -158,6 +163,7 @@ impl Quirks {
         let before_0_1_5 = version < Version::V0_1_5;
         let before_0_1_6 = version < Version::V0_1_6;
         let before_0_1_7 = version < Version::V0_1_7;
+        let before_0_1_8 = version < Version::V0_1_8;
 
         Self {
             unmasked_exit_codes: is_0_1_1,
@@ -215,6 +221,8 @@ impl Quirks {
             removed_folders_accept_names: before_0_1_7 || is_0_1_1,
             limits_are_silent: before_0_1_7 || is_0_1_1,
             failed_writes_name_no_file: before_0_1_7 || is_0_1_1,
+
+            fewer_limits: before_0_1_8 || is_0_1_1,
 
             guesses_waiting_loops: !has_schedule_5,
             no_variations: !has_schedule_5,

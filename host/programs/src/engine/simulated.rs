@@ -23,13 +23,14 @@ use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::files::mappings::Mapping;
 use crate::files::{DirectoryChange, Files, InodeId, SyncRequest};
 use crate::kernel::Kernel;
-use crate::kernel::machine::{DiskSpace, HostsChange, Machine};
+use crate::kernel::machine::{DiskData, DiskSpace, HostsChange, Machine};
 use crate::nanos::Nanos;
 use crate::net::tcp::{self, Ip};
 use crate::net::{Network, Stack};
 use raftbox_event::{Connection, FileCall, Lever, Micros, NodeId, Order, Signal, Work};
 use raftbox_observe::census::Census;
 use raftbox_observe::facts;
+use raftbox_observe::host_line::MachineLimit;
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::DiskRules;
 use raftbox_sim::engine::{self, Host as _};
@@ -125,6 +126,7 @@ impl SimulatedMachine {
     ) -> Self {
         let Kernel { files, clock, quirks, facts, schedule, unusual, .. } = kernel;
         let boot_number = turn.boot_number();
+        turn.set_has_program_limits(!quirks.fewer_limits);
         let storage = Storage::open(&mut turn, files, rules, *quirks);
 
         // Some seeds cut TCP streams into small segments, so that a message arrives in parts.
@@ -349,6 +351,10 @@ impl Machine for SimulatedMachine {
         Ok(self.turn().print(line.as_bytes())?)
     }
 
+    fn record_limit(&mut self, limit: MachineLimit) {
+        self.turn().record_limit(limit);
+    }
+
     fn record_fact(&mut self, text: &str) {
         self.turn().note_fact(text.as_bytes());
     }
@@ -382,6 +388,10 @@ impl Machine for SimulatedMachine {
 
     fn disk_space(&mut self, files: &mut Files) -> Option<DiskSpace> {
         Some(self.storage.disk_space(current_turn(&mut self.turn), files))
+    }
+
+    fn disk_data(&mut self) -> Option<DiskData> {
+        Some(self.storage.disk_data(current_turn(&mut self.turn)))
     }
 
     fn resize(&mut self, files: &mut Files, inode: InodeId, len: u64) -> SyscallResult {

@@ -35,7 +35,7 @@ use crate::compat::Quirks;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::mappings::{Mapping, saturating_usize};
 use crate::files::{DirectoryChange, Files, FreedFile, InodeId, Journal, ROOT, SyncRequest};
-use crate::kernel::machine::DiskSpace;
+use crate::kernel::machine::{DiskData, DiskSpace};
 use crate::nanos::Nanos;
 use raftbox_event::{DiskEncounter, FileName, NAMES_FILE, SyncScope, SyncedBytes};
 use raftbox_scenario::{DiskRules, NameRule};
@@ -411,6 +411,11 @@ impl Storage {
         }
         let free = if self.poll_full_disk_fault(turn) { self.regained_bytes } else { self.free_bytes() };
         DiskSpace { total: self.rules.size, free }
+    }
+
+    /// Measures the data that the host holds for the disk.
+    pub(crate) fn disk_data(&self, turn: &mut Turn) -> DiskData {
+        DiskData { bytes: turn.disk_data_bytes(), max: self.rules.memory }
     }
 
     /// Returns the bytes of the files that still have a name or a descriptor.

@@ -194,6 +194,19 @@ impl Mappings {
 }
 
 impl Files {
+    /// Whether the tail of a mapping lies over another mapping, before the end of its own file.
+    ///
+    /// On Linux, an access beyond that end raises `SIGBUS`, so a correct program makes none.
+    pub(crate) fn can_reach_other_mapping(&self) -> bool {
+        let mappings = &self.mappings.all;
+        mappings.iter().filter(|mapping| !mapping.tail.is_empty()).any(|mapping| {
+            let valid_len = saturating_usize(self.size(mapping.inode)).saturating_sub(mapping.offset);
+            let valid_tail = mapping.addresses.end..mapping.end_of_tail().min(mapping.addresses.start + valid_len);
+            let is_reached = |other: &Mapping| intersection(&valid_tail, &other.addresses).is_some();
+            mappings.iter().any(|other| other.pid == mapping.pid && is_reached(other))
+        })
+    }
+
     /// Adds a mapping. It keeps its file open.
     pub(crate) fn map(&mut self, mapping: Mapping) {
         self.add_reference(mapping.inode);

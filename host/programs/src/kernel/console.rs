@@ -18,15 +18,13 @@ pub(crate) struct Console {
     listener: Option<Sender<Vec<u8>>>,
     /// The unsupported calls that were reported.
     unsupported: BTreeSet<String>,
-    /// The first limit of the machine that a program has reached.
-    pub(crate) limit: Option<MachineLimit>,
     /// Whether the output already says how the host has ended the program.
     is_explained: bool,
 }
 
 impl Console {
     pub(super) fn new(listener: Option<Sender<Vec<u8>>>) -> Self {
-        Self { output: Vec::new(), listener, unsupported: BTreeSet::new(), limit: None, is_explained: false }
+        Self { output: Vec::new(), listener, unsupported: BTreeSet::new(), is_explained: false }
     }
 
     /// Takes the output so far.
@@ -70,12 +68,9 @@ impl Console {
         self.append(format!("{line}\n").as_bytes());
     }
 
-    /// Reports a limit that a program has reached, if it is the first one.
-    pub(super) fn note_limit(&mut self, limit: MachineLimit) {
-        if self.limit.is_none() {
-            self.limit = Some(limit);
-            self.append_line(HostLine::Limit(limit));
-        }
+    /// Prints that a program has reached a limit.
+    pub(super) fn say_limit(&mut self, limit: MachineLimit) {
+        self.append_line(HostLine::Limit(limit));
     }
 
     /// Prints a warning at the first use of an unsupported call, with the `test` that makes it. Returns `ENOSYS`.

@@ -57,6 +57,7 @@ impl Kernel {
     /// Writes to a file. Returns the number of written bytes, which is lower than requested if the disk fills up.
     pub(crate) fn write(&mut self, inode: InodeId, offset: u64, bytes: &[u8]) -> SyscallResult<usize> {
         self.note_size_limit(inode, offset.saturating_add(bytes.len() as u64));
+        self.check_room_for_data(bytes.len())?;
         let count = match &mut self.machine {
             Some(machine) => machine.write(&mut self.files, inode, offset, bytes, &mut self.clock)?,
             None => bytes.len(),
@@ -65,6 +66,7 @@ impl Kernel {
         assert!(count <= bytes.len() && (count > 0 || bytes.is_empty()), "a write makes progress, or fails");
         self.files.notify_watchers(inode, event::MODIFY);
         self.files.write(inode, offset, &bytes[..count], self.date())?;
+        self.note_overlap();
         self.set_mtime(inode, self.date());
         Ok(count)
     }
@@ -72,6 +74,7 @@ impl Kernel {
     /// Writes back a part of a dirty page. It is in the cache already, so only a sync can fail.
     pub(crate) fn write_page(&mut self, inode: InodeId, offset: u64, bytes: &[u8]) -> SyscallResult {
         assert!(offset + bytes.len() as u64 <= self.files.size(inode), "a write-back does not extend a file");
+        self.check_room_for_data(bytes.len())?;
         if let Some(machine) = &mut self.machine {
             machine.write_page(&mut self.files, inode, offset, bytes)?;
         }
@@ -114,6 +117,7 @@ impl Kernel {
     fn resize_in_memory(&mut self, inode: InodeId, len: u64) -> SyscallResult {
         self.capture(inode);
         self.files.resize(inode, len, self.date())?;
+        self.note_overlap();
         self.set_mtime(inode, self.date());
         Ok(())
     }

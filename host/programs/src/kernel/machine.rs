@@ -19,6 +19,7 @@ use crate::nanos::Nanos;
 use crate::net::Network;
 use raftbox_event::{FileCall, Lever, Order, Signal, Work};
 use raftbox_observe::census::Census;
+use raftbox_observe::host_line::MachineLimit;
 use raftbox_observe::roster::Roster;
 use std::any::Any;
 use std::ops::Range;
@@ -27,6 +28,13 @@ use std::ops::Range;
 pub(crate) struct DiskSpace {
     pub(crate) total: u64,
     pub(crate) free: u64,
+}
+
+/// The data that the host holds for the files of a machine.
+pub(crate) struct DiskData {
+    pub(crate) bytes: u64,
+    /// The most bytes that the host may hold.
+    pub(crate) max: u64,
 }
 
 /// The lines of `/etc/hosts` for the cluster, before and after a change of addresses.
@@ -69,6 +77,9 @@ pub(crate) trait Machine: Any + Send {
         Ok(())
     }
 
+    /// Records that the program has reached a limit of the machine.
+    fn record_limit(&mut self, _limit: MachineLimit) {}
+
     /// Records a *fact*: a report of a Raft node on its state, for the checkers.
     fn record_fact(&mut self, _text: &str) {}
 
@@ -102,6 +113,11 @@ pub(crate) trait Machine: Any + Send {
 
     /// Returns the figures for `statfs`, if the machine counts its space.
     fn disk_space(&mut self, _files: &mut Files) -> Option<DiskSpace> {
+        None
+    }
+
+    /// Measures the data on the disk, if the machine can. This is slow.
+    fn disk_data(&mut self) -> Option<DiskData> {
         None
     }
 

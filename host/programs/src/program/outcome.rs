@@ -63,11 +63,11 @@ impl Outcome {
         self.excused += other.excused;
     }
 
-    /// Returns the limit that the instance of a test has reached.
+    /// Returns the last limit that the instance of a test has reached.
     #[must_use]
     pub fn limit_of(&self, test: &str) -> Option<MachineLimit> {
         let mut limits = self.limits.iter();
-        let reached = limits.find(|(tests, _)| tests.is_empty() || tests.split(", ").any(|name| name == test));
+        let reached = limits.rfind(|(tests, _)| tests.is_empty() || tests.split(", ").any(|name| name == test));
         reached.map(|(_, limit)| *limit)
     }
 

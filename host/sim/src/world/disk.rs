@@ -205,6 +205,13 @@ impl Disk {
         durable + unsynced
     }
 
+    /// Like [`Self::size`], but without the parts of files that were never written, which take no memory.
+    #[cfg(feature = "wasmtime")]
+    pub(super) fn data_bytes(&self) -> u64 {
+        let durable: u64 = self.durable.0.iter().map(blocks::File::data_bytes).sum();
+        durable + self.write_buffer.needed as u64
+    }
+
     /// Gives a file its first content. It is durable, as if it had been there from the start.
     pub fn provide(&mut self, file: u32, bytes: &[u8]) {
         for files in self.view.iter_mut().chain([&mut self.durable]) {

@@ -165,6 +165,16 @@ impl Turn {
         self.context().disk.kept_bytes = if forgets { Some(0) } else { None };
     }
 
+    /// Sets whether the machine has the limits of programs, which end the run, or those of guests, which trap.
+    pub fn set_has_program_limits(&mut self, has_them: bool) {
+        self.context().has_program_limits = has_them;
+    }
+
+    /// Returns the bytes of data that the disk holds, durable or not. This takes time in proportion to the result.
+    pub fn disk_data_bytes(&mut self) -> u64 {
+        self.context().disk.data_bytes()
+    }
+
     /// Returns the metadata on the disk.
     pub fn metadata(&mut self) -> &mut super::metadata::Metadata {
         &mut self.context().disk.metadata

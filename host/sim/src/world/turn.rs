@@ -14,7 +14,8 @@
 //!
 //! An import that acts checks its limits, acts, and records an *effect*. The injector can crash the node right after
 //! any effect. *Notes*, the guest's reports of its Raft state, and log lines only inform, so no crash follows them.
-//! After a crash, or beyond a limit, the import returns a [`Stop`], which ends the call at once.
+//! After a crash, or beyond a limit, the import returns a [`Stop`], which ends the call at once. A guest
+//! beyond a limit has broken a rule, and traps. A program knows nothing of these limits, so its run has no result.
 
 use crate::engine::{Host, PANIC, Stop};
 use crate::world::disk::Disk;
@@ -28,6 +29,7 @@ use raftbox_abi::{figure2, source};
 use raftbox_event::clock::Clock;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::{Cause, Decision, Effect, Encoder, Endpoint, Event, FileCall, Micros, NodeId, one_line};
+use raftbox_observe::host_line::{HostLine, MachineLimit};
 use raftbox_observe::roster::Roster;
 
 /// The most events that a node may cause in one simulated second. Busy nodes cause a few thousand. The limit stops
@@ -76,6 +78,8 @@ pub struct NodeContext {
     events_in_second: u32,
     /// For a script: the number of messages that it has sent in that second. It is `None` for other guests.
     script_messages_in_second: Option<u32>,
+    /// Whether it is exempt from the limit of effects in a turn, and other limits end its run instead of trapping it.
+    pub(super) has_program_limits: bool,
     /// For a program: whether `stream` has changed, and the program does not know it yet.
     pub(super) is_reseeded: bool,
     /// For a program: the scheduler's commands in this boot, such as "take a snapshot" or "send this request".
@@ -106,6 +110,7 @@ impl NodeContext {
             counted_second: 0,
             events_in_second: 0,
             script_messages_in_second: None,
+            has_program_limits: false,
             is_reseeded: false,
             inbox: Inbox::default(),
             calls_until_failure: Default::default(),
@@ -295,7 +300,11 @@ impl Turn {
     #[inline]
     pub(super) fn admit(&mut self, world_time: Micros) -> Result<(), String> {
         self.world_time = world_time;
-        self.context().count_turn(world_time)
+        let context = self.context();
+        let counted = context.count_turn(world_time);
+
+        // A program reaches the limit at its next effect.
+        if context.has_program_limits { Ok(()) } else { counted }
     }
 
     /// Ends the turn, and returns the node's context.
@@ -355,13 +364,32 @@ impl Turn {
     pub(super) fn record_effect(&mut self, effect: &Effect<'_>) -> Result<(), Stop> {
         let effect_number = self.counts.effects;
         self.counts.effects += 1;
-        if self.counts.effects > TURN_EFFECTS_MAX {
+        if self.counts.effects > TURN_EFFECTS_MAX && !self.context().has_program_limits {
             return Err(forbidden(format_args!("a turn had more than {TURN_EFFECTS_MAX} effects")));
         }
-        self.context().count_event().map_err(Stop::Forbidden)?;
+        if let Err(reason) = self.context().count_event() {
+            return Err(self.stop_at_limit(MachineLimit::Events, reason));
+        }
 
         self.step.effect(effect);
         if self.decider.is_idle() { Ok(()) } else { self.maybe_crash_after(effect_number, *effect) }
+    }
+
+    /// Stops a node at a limit that guests and programs share. A guest traps with `reason`.
+    #[cold]
+    fn stop_at_limit(&mut self, limit: MachineLimit, reason: String) -> Stop {
+        if !self.context().has_program_limits {
+            return Stop::Forbidden(reason);
+        }
+        self.record_limit(limit);
+        Stop::Down
+    }
+
+    /// Records that a program has reached a limit, as a line of its output. No limit applies to this line.
+    pub fn record_limit(&mut self, limit: MachineLimit) {
+        let node = self.node();
+        let line = HostLine::Limit(limit).to_string();
+        self.step.effect(&Effect::Printed { node, line: line.as_bytes() });
     }
 
     /// Crashes the node after its effect with this number, if the injector decides so.
@@ -417,7 +445,8 @@ impl Turn {
     pub(super) fn send_message(&mut self, to: Endpoint, operation: u64, bytes: &[u8]) -> Result<(), Stop> {
         let from = Endpoint::of_node(self.node());
         if self.mail.bytes() + bytes.len() as u64 > IN_FLIGHT_BYTES_MAX {
-            return Err(forbidden(format_args!("more than {IN_FLIGHT_BYTES_MAX} bytes of messages are on their way")));
+            let reason = format!("more than {IN_FLIGHT_BYTES_MAX} bytes of messages are on their way");
+            return Err(self.stop_at_limit(MachineLimit::MessagesInFlight, reason));
         }
         let message = self.mail.post(from, to, operation, bytes);
         self.record_effect(&Effect::Sent { message, operation, bytes })

@@ -11,6 +11,7 @@
 //!
 //! A program that fills its files from the start reaches a gap before the start of another mapping. So raftbox can end
 //! it with an error that names this limit: when its file has data in a tail, or when it has stored something in a gap.
+//! An access that jumps over the gap is invisible. So once a file is long enough for that, no failure has a result.
 //! `toolchain/go/calls_window.go` chooses the addresses.
 
 use super::touched::{PAGE, touched_pages};
@@ -33,6 +34,7 @@ impl Process {
     pub(crate) fn overlap_mapping(&mut self, memory: &mut Memory<'_>, whole: Buffer) -> SyscallResult {
         memory.read(whole.ptr, whole.len)?;
         if let Some((inode, tail)) = self.kernel.files.mappings.set_tail(self.pid, whole.addresses()) {
+            self.kernel.note_overlap();
             self.check_file_in_tail(inode, tail);
         }
         self.check_tails(memory, whole.into())

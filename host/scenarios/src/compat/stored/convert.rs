@@ -61,6 +61,7 @@ fn later_keys(scenario: &mut Scenario) -> Vec<TableFields<'_>> {
     vec![
         keys!(scenario: excuses learners operator known limits hosts election has_rules_of_0_1_7),
         keys!(scenario.faults: walk upgrade unsafe_replace rare lag moves comebacks read_fails open_fails density client_slowdown),
+        keys!(scenario.disk: memory),
     ]
 }
 

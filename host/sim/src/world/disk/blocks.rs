@@ -57,6 +57,12 @@ impl File {
         );
     }
 
+    /// Returns the bytes of its distinct blocks. All blocks of a gap are one.
+    #[cfg(feature = "wasmtime")]
+    pub(super) fn data_bytes(&self) -> u64 {
+        (self.blocks.chunk_by(Arc::ptr_eq).count() * BLOCK) as u64
+    }
+
     /// Returns the byte range of each block that is not all zeros.
     #[cfg(any(test, feature = "wasmtime"))]
     pub(super) fn nonzero_blocks(&self) -> impl Iterator<Item = std::ops::Range<u64>> {
