@@ -19,6 +19,8 @@
 //! | `shell` | the variables and the simple commands in both |
 //! | `container`, `launch` | the way in which one service starts its program |
 //! | `secrets` | recognises passwords, and replaces them |
+//! | `ignored_files` | asks for the values in files that git ignores |
+//! | `stores` | the storage libraries that cannot notice a damaged disk |
 //! | `deployment` | chooses the compose file, and its services that are servers |
 //! | `grouping` | joins the servers that differ only in their number |
 //! | `draft`, `question` | all that is known, and a thing that is not |
@@ -33,12 +35,14 @@ mod deployment;
 mod dockerfile;
 mod draft;
 mod grouping;
+mod ignored_files;
 mod launch;
 pub(crate) mod packages;
 mod project_files;
 mod question;
 mod secrets;
 mod shell;
+mod stores;
 pub(crate) mod text;
 mod toml_syntax;
 pub(crate) mod workflow;

@@ -11,8 +11,10 @@
 //! default that the compose file itself has.
 
 mod document;
+mod withheld;
 
 use super::dockerfile::{BuildSettings, USUAL_NAME};
+use super::ignored_files::Withheld;
 use super::project_files::normalize;
 use super::shell;
 use crate::Error;
@@ -41,6 +43,8 @@ pub(super) struct Service {
     pub(super) env: BTreeMap<String, String>,
     pub(super) env_files: Vec<String>,
     pub(super) secrets: Vec<String>,
+    /// Its settings in files that git ignores.
+    pub(super) withheld: Vec<Withheld>,
     /// The source of each path in the container. A volume has none.
     pub(super) mounts: BTreeMap<String, Option<PathBuf>>,
     pub(super) read_only_mounts: Vec<String>,
@@ -107,6 +111,7 @@ impl Service {
             env: variables(&keys["environment"]),
             env_files: names(&keys["env_file"], "path"),
             secrets: names(&keys["secrets"], "source"),
+            withheld: withheld::of_service(keys),
             mounts: mounts(keys, document, folder),
             read_only_mounts: items(&keys["volumes"]).filter_map(read_only_target).collect(),
             dependencies: dependencies(&keys["depends_on"]),

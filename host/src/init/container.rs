@@ -12,6 +12,7 @@
 
 use super::compose::Service;
 use super::dockerfile::Image;
+use super::ignored_files::Withheld;
 use super::launch::Launch;
 use super::project_files::base_name;
 use super::question::Question;
@@ -261,8 +262,11 @@ impl Container {
         }
     }
 
-    /// Asks for the values that come from `.env` or the user's shell.
+    /// Asks for the values that come from an ignored file, from `.env` or from the user's shell.
     fn ask_for_variables(&mut self) {
+        let withheld = self.image.withheld.iter().chain(&self.service.withheld);
+        self.questions.extend(withheld.flat_map(Withheld::questions));
+
         for file in self.service.env_files.clone() {
             self.ask_with_example(
                 format!("raftbox does not read {file}. Add the variables from it that the server needs."),

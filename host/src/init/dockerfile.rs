@@ -12,6 +12,7 @@
 //! CMD ["/kv", "-v"]                            command
 //! ```
 
+use super::ignored_files::{Withheld, is_ignored};
 use super::project_files::{base_name, normalize};
 use super::shell;
 use crate::Error;
@@ -64,6 +65,8 @@ pub(super) struct Image {
     pub(super) health_check: Vec<String>,
     /// The builds of this stage and of all earlier ones.
     pub(super) builds: Vec<Build>,
+    /// Its settings, if git ignores its Dockerfile.
+    pub(super) withheld: Option<Withheld>,
 }
 
 /// Follows the instructions of one stage.
@@ -85,7 +88,27 @@ impl Image {
 
     pub(super) fn read(settings: &BuildSettings) -> Result<Self, Error> {
         let text = files::read_text(&settings.dockerfile, "Dockerfile")?;
-        Self::parse(&text, settings).map_err(|what| wrong(format!("{}: {what}", settings.dockerfile.display())))
+        let file = &settings.dockerfile;
+        let image = Self::parse(&text, settings).map_err(|what| wrong(format!("{}: {what}", file.display())))?;
+        Ok(if is_ignored(file)? { image.without_values(file) } else { image })
+    }
+
+    /// Keeps only the names of the programs that an ignored Dockerfile builds, and those of its settings.
+    fn without_values(self, file: &Path) -> Self {
+        let is_set = [
+            ("ENTRYPOINT", !self.entrypoint.is_empty()),
+            ("CMD", !self.command.is_empty()),
+            ("WORKDIR", self.working_folder.is_some()),
+            ("COPY", !self.files.is_empty()),
+            ("VOLUME", !self.folders.is_empty()),
+            ("EXPOSE", !self.ports.is_empty()),
+            ("RUN", self.builds.iter().any(|build| !build.flags.is_empty())),
+        ];
+        let keys = is_set.into_iter().filter(|(_, is_set)| *is_set).map(|(key, _)| key.to_owned()).collect();
+        let withheld = Withheld { file: file.display().to_string(), keys, variables: self.env.into_keys().collect() };
+
+        let builds = self.builds.into_iter().map(|build| Build { flags: Vec::new(), ..build }).collect();
+        Self { builds, withheld: Some(withheld), ..Self::default() }
     }
 
     fn parse(text: &str, settings: &BuildSettings) -> Result<Self, String> {

@@ -7,6 +7,7 @@
 
 use super::dockerfile::Build;
 use super::project_files::{base_name, find_files, normalize};
+use super::stores;
 use crate::Error;
 use crate::paths::folder_of;
 use raftbox_scenario::Source;
@@ -29,6 +30,8 @@ pub(crate) struct Package {
     pub(crate) flags: Vec<String>,
     /// The Raft library that it uses. That can be a part of the project.
     pub(crate) library: Option<String>,
+    /// The name of its storage library, if that cannot notice damaged data.
+    pub(super) store_without_checksums: Option<&'static str>,
 }
 
 /// The program that is taken for the server.
@@ -225,8 +228,17 @@ fn list_go(manifest: &Path) -> Result<Vec<Package>, Error> {
         let own = own.into_iter().filter(|path| is_named_after_raft(base_name(path)));
         let library = raft_library(foreign.into_iter()).or_else(|| raft_library(own));
 
+        let store_without_checksums =
+            stores::without_checksums(&Vec::from_iter(listed.deps.iter().map(String::as_str)));
         let name = executable_of_go(&listed.import_path).to_owned();
-        packages.push(Package { language: Source::Go, folder: listed.dir, name, flags: Vec::new(), library });
+        packages.push(Package {
+            language: Source::Go,
+            folder: listed.dir,
+            name,
+            flags: Vec::new(),
+            library,
+            store_without_checksums,
+        });
     }
     Ok(packages)
 }
@@ -275,7 +287,10 @@ fn list_rust(manifest: &Path) -> Result<Vec<Package>, Error> {
 
     let mut packages = Vec::new();
     for member in &workspace.packages {
-        let library = workspace.raft_library_of(member);
+        // A library from outside the workspace is preferred.
+        let [foreign, own] = workspace.dependencies_of(member);
+        let store_without_checksums = stores::without_checksums(&foreign);
+        let library = raft_library(foreign.into_iter()).or_else(|| raft_library(own.into_iter()));
         let binary_count = member.targets.iter().filter(|target| target.kind == ["bin"]).count();
         for target in &member.targets {
             let mut flags = match target.kind.concat().as_str() {
@@ -294,6 +309,7 @@ fn list_rust(manifest: &Path) -> Result<Vec<Package>, Error> {
                 name: target.name.clone(),
                 flags,
                 library: library.clone(),
+                store_without_checksums,
             });
         }
     }
@@ -301,9 +317,9 @@ fn list_rust(manifest: &Path) -> Result<Vec<Package>, Error> {
 }
 
 impl Workspace {
-    /// Returns the Raft library of a member, which can use it through other members.
-    fn raft_library_of(&self, member: &Crate) -> Option<String> {
-        // Search the members breadth first. A library from outside the workspace is preferred.
+    /// Returns the crates that a member uses, also through other members: those from outside, and those members.
+    fn dependencies_of<'a>(&'a self, member: &'a Crate) -> [Vec<&'a str>; 2] {
+        // Search the members breadth first.
         let mut used_members = vec![member];
         let mut foreign = Vec::new();
         let mut next = 0;
@@ -317,8 +333,7 @@ impl Workspace {
             }
             next += 1;
         }
-        raft_library(foreign.into_iter())
-            .or_else(|| raft_library(used_members[1..].iter().map(|used| used.name.as_str())))
+        [foreign, used_members[1..].iter().map(|used| used.name.as_str()).collect()]
     }
 }
 
@@ -352,6 +367,7 @@ mod tests {
             name: name.into(),
             flags: Vec::new(),
             library: Some("raft".into()),
+            store_without_checksums: None,
         };
         let packages = || vec![package("kvctl"), package("kv")];
 

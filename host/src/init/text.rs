@@ -57,6 +57,11 @@ impl ClusterText {
     pub(crate) fn of(draft: &Draft) -> Self {
         let mut file = Self::default();
         file.add_head(draft.deployment.as_ref());
+        if let Some(store) = draft.server.package.store_without_checksums {
+            file.add(format!(
+                "faults.rot = false    # {store} has no checksums, so a server cannot notice a changed byte"
+            ));
+        }
 
         file.add("");
         file.add("[program]");

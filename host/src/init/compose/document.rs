@@ -6,7 +6,9 @@
 //! | a second file | `compose.override.yml` | [`load_with_override`] |
 //! | a service that extends another one | `extends: base` | [`extended`] |
 
+use super::withheld;
 use crate::Error;
+use crate::init::ignored_files::is_ignored;
 use crate::init::project_files::normalize;
 use crate::paths::folder_of;
 use raftbox_tools::error::wrong;
@@ -78,7 +80,8 @@ pub(super) fn extended(service: &Yaml, document: &Yaml, file: &Path, bases: &mut
 
 fn load(file: &Path) -> Result<Yaml, Error> {
     let text = files::read_text(file, "compose file")?;
-    parse(&text).map_err(|what| wrong(format!("{}: {what}", file.display())))
+    let document = parse(&text).map_err(|what| wrong(format!("{}: {what}", file.display())))?;
+    Ok(if is_ignored(file)? { withheld::without_values(&document, file) } else { document })
 }
 
 pub(super) fn parse(text: &str) -> Result<Yaml, String> {
