@@ -32,6 +32,7 @@ pub use kept::kept;
 use raftbox_guest_build::nested::nested_cargo;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::{env, fs};
 use wasm_bindgen_cli_support::Bindgen;
 
@@ -48,7 +49,7 @@ const MODULES: [(&str, &str); 4] = [
 /// The code that [`bind`] runs, as part of its cache key. The modules contain the version of wasm-bindgen.
 const SOURCES: [&str; 3] = [include_str!("lib.rs"), include_str!("imports.rs"), include_str!("order.rs")];
 
-/// The flags of the compiler. They name no folder, so checkouts with one target folder share their dependencies.
+/// The flags of the compiler.
 const FLAGS: [&str; 2] = [
     // Leptos then compiles each component once, and not once for each use.
     "--cfg=erase_components",
@@ -157,7 +158,7 @@ fn compile_modules() -> Result<PathBuf> {
     let status = nested_cargo(&cargo)
         .current_dir(&workspace)
         .env(raftbox_guest_build::OUTER_TARGET_DIR, &outer_target)
-        .env("CARGO_ENCODED_RUSTFLAGS", FLAGS.join("\x1f"))
+        .env("CARGO_ENCODED_RUSTFLAGS", compiler_flags(&workspace, &outer_target)?.join("\x1f"))
         .args(["build", "--locked", "--lib", "--profile", "web", "--target", TARGET])
         .args(MODULES.iter().flat_map(|(package, _)| ["--package", package]))
         .arg("--target-dir")
@@ -166,6 +167,30 @@ fn compile_modules() -> Result<PathBuf> {
         .context("cargo does not start")?;
     ensure!(status.success(), "the page's modules do not build ({status}); the errors are above");
     Ok(target.join(TARGET).join("web"))
+}
+
+/// Returns [`FLAGS`], and those that keep the folders of this computer out of the panic messages in the modules.
+///
+/// Cargo gives the checkout's own files relative paths. So no flag names the checkout, and several checkouts with one
+/// target folder share their dependencies.
+fn compiler_flags(workspace: &Path, target: &Path) -> Result<Vec<String>> {
+    let rustc = env::var_os("RUSTC").unwrap_or_else(|| "rustc".into());
+    let output = Command::new(rustc).args(["--print", "sysroot"]).current_dir(workspace).output();
+    let sysroot = PathBuf::from(String::from_utf8(output.context("rustc does not start")?.stdout)?.trim());
+
+    let home = env::home_dir();
+    let cargo_home = env::var_os("CARGO_HOME").map(PathBuf::from).or_else(|| Some(home.as_ref()?.join(".cargo")));
+
+    // The last mapping that fits wins, so the most general one comes first.
+    let folders =
+        [(home, "/~"), (cargo_home, "/~cargo"), (Some(sysroot), "/~rust"), (Some(target.to_owned()), "/~target")];
+    let mut flags = Vec::from(FLAGS.map(String::from));
+    for (folder, name) in folders {
+        if let Some(folder) = folder.filter(|folder| folder.is_absolute() && folder.parent().is_some()) {
+            flags.push(format!("--remap-path-prefix={}={name}", folder.display()));
+        }
+    }
+    Ok(flags)
 }
 
 /// Copies a folder recursively. Scripts and style sheets lose their comments.
