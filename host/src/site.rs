@@ -5,6 +5,7 @@
 //! | `page_data`, `lessons`, `experiments` | run the lessons and the experiments that the page shows |
 //! | `html` | writes the page and a run as one HTML file |
 //! | `poster` | the picture that such a file shows while it loads |
+//! | `shared_run` | hides the secrets of a cluster in such a file, and in a link |
 //! | `published` | assembles the page for a static host, with a teacher's own lessons |
 //! | `folder` | writes that site, without harm to other files in its folder |
 //! | `address` | the public URL of that site |
@@ -29,3 +30,4 @@ mod poster;
 pub(crate) mod published;
 #[cfg(feature = "cli")]
 pub(crate) mod repository;
+pub(crate) mod shared_run;

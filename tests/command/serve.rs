@@ -4,7 +4,7 @@
 //! files in `tests/scripts/serve` have requests, each with its expected response. They use two commands:
 //!
 //! - `request METHOD PATH [Host=...] [If-None-Match=...] [Accept-Encoding=...]` prints the response. `HOST` stands for
-//!   the server's own address.
+//!   the server's own address, and `TOKEN` for the parameter with its token.
 //! - `status ...` takes the same arguments, and prints only the first line and the body.
 
 use goldenscript::{Command, Context, Runner};
@@ -55,17 +55,23 @@ fn while_serving(site: Site, does: impl FnOnce(&Arc<Server>)) {
     thread.join().unwrap();
 }
 
+/// Returns the parameter `token=…` in the address of a server with a run.
+fn token_of(server: &Server) -> String {
+    server.url().split(['?', '#']).nth(1).unwrap().to_owned()
+}
+
 /// A browser opens several connections at once and keeps them, some of which it never uses. None of them may wait for
 /// another.
 #[test]
 fn each_of_many_connections_is_answered_while_the_others_are_open() {
     while_serving(Site::new("nowhere".into(), Some(b"a run".to_vec())), |server| {
+        let token = token_of(server);
         let connect = |_| TcpStream::connect(server.address()).unwrap();
         let idle: Vec<_> = (0..8).map(connect).collect();
         for _ in 0..20 {
             let mut open: Vec<_> = (0..6).map(connect).collect();
             for stream in &mut open {
-                write!(stream, "GET /given.run HTTP/1.1\r\nHost: {}\r\n\r\n", server.address()).unwrap();
+                write!(stream, "GET /given.run?{token} HTTP/1.1\r\nHost: {}\r\n\r\n", server.address()).unwrap();
             }
             for stream in &mut open {
                 stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
@@ -109,7 +115,13 @@ fn what_is_no_request_is_told() {
 fn it_listens_on_this_machine_alone_and_names_the_run() {
     let with = Server::listen(0, Site::new("nowhere".into(), Some(Vec::new()))).unwrap();
     assert!(with.address().ip().is_loopback());
-    assert_eq!(with.url(), format!("http://127.0.0.1:{}/#run=given.run", with.address().port()));
+    let (port, token) = (with.address().port(), token_of(&with));
+    assert_eq!(with.url(), format!("http://127.0.0.1:{port}/sandbox.html?{token}#run=given.run"));
+    let other = Server::listen(0, Site::new("nowhere".into(), Some(Vec::new()))).unwrap();
+    assert!(token.len() == "token=".len() + 32 && token != token_of(&other), "{token}");
+    let without = Server::listen(0, Site::new("nowhere".into(), None)).unwrap();
+    assert_eq!(without.url(), format!("http://{}/", without.address()));
+
     let taken = Server::listen(with.address().port(), Site::new("nowhere".into(), None));
     assert_eq!(taken.map(drop).unwrap_err().kind(), std::io::ErrorKind::AddrInUse);
 }
@@ -137,7 +149,7 @@ impl Runner for Asker {
             return Err(format!("no command {}", command.name).into());
         }
         let method = arguments.next_pos().ok_or("no method")?;
-        let path = arguments.next_pos().ok_or("no path")?;
+        let path = arguments.next_pos().ok_or("no path")?.replace("TOKEN", &token_of(&self.0));
         let mut request = format!("{method} {path} HTTP/1.1\r\nConnection: close\r\n");
         let own = arguments.take_key("Host").unwrap_or("HOST");
         let others = ["If-None-Match", "Accept-Encoding"].map(|name| (name, arguments.take_key(name)));
@@ -170,7 +182,9 @@ fn only_the_page_itself_can_run_the_cluster_again() {
     });
     while_serving(site, |server| {
         let (asker, host) = (Asker(Arc::clone(server)), server.address());
-        assert_eq!(server.url(), format!("http://{host}/#run=cluster.run"));
+        let token = token_of(server);
+        let run = &format!("/cluster.run?{token}");
+        assert_eq!(server.url(), format!("http://{host}/sandbox.html?{token}#run=cluster.run"));
         let ask = |method: &str, path: &str, more: &str, body: &str| {
             let length = body.len();
             let head =
@@ -180,13 +194,21 @@ fn only_the_page_itself_can_run_the_cluster_again() {
             format!("{} {}", head.lines().next().unwrap().split(' ').nth(1).unwrap(), body.trim_end())
         };
         let own = format!("Origin: http://{host}\r\n");
-        assert_eq!(ask("GET", "/cluster.run", "", ""), "200 the first run");
-        assert_eq!(ask("POST", "/cluster.run", &own, "a plan"), "200 a run of a plan");
-        assert_eq!(ask("POST", "/cluster.run", &own, ""), "400 there is no plan");
+        assert_eq!(ask("GET", run, "", ""), "200 the first run");
+        assert_eq!(ask("POST", run, &own, "a plan"), "200 a run of a plan");
+        assert_eq!(ask("POST", run, &own, ""), "400 there is no plan");
         assert!(ask("POST", "/index.html", &own, "a plan").starts_with("405 "));
         for other in ["", "Origin: null\r\n", "Origin: http://example.org\r\n", "Origin: http://localhost:1\r\n"] {
-            let answer = ask("POST", "/cluster.run", other, "a plan");
+            let answer = ask("POST", run, other, "a plan");
             assert_eq!(answer, "403 only the page of this server can run the cluster", "{other}");
+        }
+
+        // Another user of this machine can send any header, but lacks the token.
+        for query in ["", "?", "?token=", &format!("?{}", &token[..37]), &format!("?{token}0")] {
+            for method in ["GET", "POST"] {
+                let answer = ask(method, &format!("/cluster.run{query}"), &own, "a plan");
+                assert!(answer.starts_with("403 this run needs its token"), "{method} {query}: {answer}");
+            }
         }
     });
 }

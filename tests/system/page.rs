@@ -244,6 +244,44 @@ fn the_digest_is_that_of_the_command() {
 }
 
 #[test]
+fn a_shared_address_has_no_token() {
+    with_page(|page| {
+        page.open("run=given.run");
+        assert!(page.eval("return location.search").as_str().unwrap().starts_with("?token="));
+        page.shares(|| page.key("s", 0));
+        let address = page.eval("return location.href");
+        let path = address.as_str().unwrap().strip_prefix(&page.address).unwrap();
+        assert!(path.starts_with("sandbox.html#link=") && !path.contains("token"), "{path}");
+        page.open_sandbox(path);
+        assert_eq!(page.text("#digest"), digest(&short()));
+    });
+}
+
+#[test]
+fn the_code_has_no_path_of_this_computer() {
+    // The fixture builds the page.
+    with_page(|_| ());
+    let mut folders = Vec::from_iter(std::env::home_dir().filter(|home| home.parent().is_some()));
+    folders.extend(["CARGO_HOME", "RUSTUP_HOME"].into_iter().filter_map(std::env::var_os).map(Into::into));
+    folders.push(raftbox_test_support::in_checkout("").canonicalize().unwrap());
+
+    let mut modules = Vec::new();
+    for folder in ["", "guests", "script"].map(|name| raftbox_web_bundler::dist_folder().join(name)) {
+        let files = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+        modules.extend(files.filter(|file| file.extension().is_some_and(|extension| extension == "wasm")));
+    }
+    let texts =
+        Vec::from_iter(modules.iter().map(|file| String::from_utf8_lossy(&std::fs::read(file).unwrap()).into_owned()));
+
+    assert!(texts.iter().any(|text| text.contains("/~cargo/registry/")), "the modules have the paths of their sources");
+    for (file, text) in modules.iter().zip(&texts) {
+        for folder in &folders {
+            assert!(!text.contains(&format!("{}/", folder.display())), "{} has {}", file.display(), folder.display());
+        }
+    }
+}
+
+#[test]
 fn a_link_leads_to_the_same_branch_and_event() {
     with_page(|page| {
         let old = page.text("#digest");

@@ -9,7 +9,8 @@
 //! cluster again. Only this one path accepts `POST`, and only from the page itself.
 //!
 //! The server is not made for other machines. It listens on the loopback address, and answers only requests to that
-//! address. So no other website can read a run through a host name of its own.
+//! address. So no other website can read a run through a host name of its own. Other users of this machine can
+//! reach it too. So the address of a run has a random *token*, and the server hands out no part of that run without it.
 
 mod http;
 
@@ -33,6 +34,9 @@ const RUN_PATH: &str = "given.run";
 /// The path of a run of programs that this server can run again. The page sends its plans there.
 const CLUSTER_PATH: &str = "cluster.run";
 
+/// The name of the token in the query of a URL. `browser.js` of the page reads and sends it.
+const TOKEN_PARAMETER: &str = "token";
+
 /// The content security policy. The browser may load only files of this server, and may run WebAssembly.
 const POLICY: &str = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; object-src 'none'; base-uri 'none'; \
                       form-action 'self'; frame-ancestors 'self'";
@@ -44,6 +48,8 @@ pub struct Site {
     /// The run file that the page opens.
     run: Option<Vec<u8>>,
     cluster: Option<Cluster>,
+    /// The parameter that a request for the run must have, as `token=…`. [`Server::listen`] draws it.
+    token: Option<String>,
     /// The name of the user's lesson.
     pub(crate) lesson: Option<String>,
     /// The files of a lesson or the explanation of a failure, by path. They take precedence over those of the folder.
@@ -134,7 +140,7 @@ impl Site {
     /// Creates a site from the files of a folder, and a run.
     #[must_use]
     pub fn new(folder: PathBuf, run: Option<Vec<u8>>) -> Self {
-        Self { folder, run, cluster: None, lesson: None, extra_files: BTreeMap::new(), environment: None }
+        Self { folder, run, cluster: None, token: None, lesson: None, extra_files: BTreeMap::new(), environment: None }
     }
 
     /// Lets the page run the cluster of its run again. `run` takes a run file with a plan, and returns the one with
@@ -193,13 +199,17 @@ impl Site {
             return Content::error(403, "this server does not answer to that host name; use its own address");
         }
 
-        let is_cluster_path = request.target.strip_prefix('/') == Some(CLUSTER_PATH);
+        let target = request.target.split('#').next().unwrap_or_default();
+        let (path, query) = target.split_once('?').unwrap_or((target, ""));
+        let name = path.strip_prefix('/').unwrap_or(path);
+        let belongs_to_run = name == self.run_path() || self.extra_files.contains_key(name);
+        if belongs_to_run && self.token.as_ref().is_some_and(|token| !query.split('&').any(|part| part == token)) {
+            return Content::error(403, "this run needs its token; open the address that `raftbox serve` has printed");
+        }
+
         match (request.method.as_str(), &self.cluster) {
-            ("POST", Some(cluster)) if is_cluster_path => self.run_again(cluster, request),
-            ("GET" | "HEAD", _) => {
-                let path = request.target.split(['?', '#']).next().unwrap_or_default();
-                self.find_file(path, request.header("Accept-Encoding"))
-            }
+            ("POST", Some(cluster)) if name == CLUSTER_PATH => self.run_again(cluster, request),
+            ("GET" | "HEAD", _) => self.find_file(path, request.header("Accept-Encoding")),
             _ => Content::error(405, "this server accepts only GET and HEAD"),
         }
     }
@@ -285,7 +295,13 @@ impl Server {
     ///
     /// # Errors
     /// If the port is in use, or the process has no permission to use it.
-    pub fn listen(port: u16, site: Site) -> io::Result<Self> {
+    pub fn listen(port: u16, mut site: Site) -> io::Result<Self> {
+        if site.run.is_some() {
+            let mut random = [0; 16];
+            getrandom::fill(&mut random).map_err(|error| io::Error::other(error.to_string()))?;
+            site.token = Some(format!("{TOKEN_PARAMETER}={:032x}", u128::from_le_bytes(random)));
+        }
+
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
         let address = listener.local_addr()?;
         Ok(Self { listener, address, site, stopped: AtomicBool::new(false) })
@@ -297,14 +313,16 @@ impl Server {
         self.address
     }
 
-    /// Returns the URL of the page. It includes the run or the lesson, if there is one.
+    /// Returns the URL of the page. It includes the run with its token, or the lesson, if there is one.
     #[must_use]
     pub fn url(&self) -> String {
         if let Some(name) = &self.site.lesson {
             return format!("http://{}/lesson.html#lesson={name}", self.address);
         }
-        let run = if self.site.run.is_some() { format!("#run={}", self.site.run_path()) } else { String::new() };
-        format!("http://{}/{run}", self.address)
+        match &self.site.token {
+            Some(token) => format!("http://{}/sandbox.html?{token}#run={}", self.address, self.site.run_path()),
+            None => format!("http://{}/", self.address),
+        }
     }
 
     /// Answers requests until [`Server::stop`].

@@ -12,7 +12,7 @@
 //!
 //! A *lesson* teaches Raft with several runs, and can end with a task. An *account* is the explanation of a failure.
 
-use super::poster;
+use super::{poster, shared_run};
 use crate::Error;
 use crate::assets;
 #[cfg(feature = "cli")]
@@ -141,21 +141,18 @@ impl<'a> HtmlWriter<'a> {
     ) -> Result<(), Error> {
         let mut extra_files = match nodes.guests() {
             Some(guests) => guest_run_files(RUN_PATH, header, identity, guests, self.environment),
-            None => {
-                // The nodes are programs. Run them here, to record their events.
-                let run = nodes.run(header, identity, &nodes.disk(), Keep::All)?;
-                let run_file = RunFile::of(header.store(), &run.trace);
-                vec![(RUN_PATH.to_owned(), run_file.write())]
-            }
+            None => vec![(RUN_PATH.to_owned(), shared_run::record(nodes, header, identity)?.write())],
         };
 
-        let (account, account_json) = findings.unzip();
+        let findings = findings.map(|(account, json)| (account.clone(), json));
+        let (account, account_json) =
+            findings.and_then(|findings| shared_run::masked_findings(nodes, header, findings)).unzip();
         if let Some(json) = account_json {
             extra_files.push((FINDINGS_PATH.to_owned(), json));
         }
 
         let title = run_title(&header.plan.scenario.name, header.plan.seed);
-        self.write_document(&title, &[], extra_files, account)
+        self.write_document(&title, &[], extra_files, account.as_ref())
     }
 
     /// Writes a document with a lesson.

@@ -60,6 +60,10 @@ pub struct Head {
     /// The digest after every 1,024 events.
     #[serde(default)]
     pub checkpoints: Vec<Digest>,
+    /// Only in a page or a link that hides the values of `env` and `headers`: the digest of the masked run. The
+    /// checkpoints belong to it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub masked_digest: Option<Digest>,
 }
 
 /// The part of the first line that every version has.
@@ -195,7 +199,32 @@ impl RunFile {
             events: trace.events(),
             bytes: body.len() as u64,
             checkpoints: trace.checkpoints().iter().map(|(_, digest)| *digest).collect(),
+            masked_digest: None,
         };
+        Self { head, identity, body, guests: Vec::new() }
+    }
+
+    /// Returns the same run with a masked header and masked events, which must have the same lengths as its own.
+    #[cfg(not(target_family = "wasm"))]
+    pub(crate) fn masked_as(&self, header: stored::Header, body: Vec<u8>) -> Self {
+        let identity = header.bytes();
+        let mut hasher = Xxh3::new();
+        hasher.update(&identity);
+
+        let mut checkpoints = Vec::new();
+        let mut hashed_len = 0;
+        let mut decoder = Decoder::new(&body, 0);
+        for count in 1..=self.head.events {
+            decoder.next();
+            if count.is_multiple_of(CHECKPOINT_EVENTS) {
+                hasher.update(&body[hashed_len..decoder.place()]);
+                hashed_len = decoder.place();
+                checkpoints.push(Digest(hasher.digest128()));
+            }
+        }
+        hasher.update(&body[hashed_len..]);
+
+        let head = Head { header, checkpoints, masked_digest: Some(Digest(hasher.digest128())), ..self.head };
         Self { head, identity, body, guests: Vec::new() }
     }
 
@@ -356,7 +385,7 @@ impl RunFile {
             return Err(Broken::Count { told: head.events, found });
         }
         hasher.update(&self.body[hashed_len..]);
-        if head.digest != Some(Digest(hasher.digest128())) {
+        if head.masked_digest.or(head.digest) != Some(Digest(hasher.digest128())) {
             let from = found / CHECKPOINT_EVENTS * CHECKPOINT_EVENTS;
             return Err(Broken::Altered { from, to: found.saturating_sub(1) });
         }

@@ -192,7 +192,7 @@ released! {
         impl Broken: Clone, Eq, std::error::Error, From<Malformed>, Send, Sync {}
         struct Head {
             raftbox_run: u32, header: Header, body: Body, digest: Option<Digest>, events: u64, bytes: u64,
-            checkpoints: Vec<Digest>
+            checkpoints: Vec<Digest>, masked_digest: Option<Digest>
         }
         impl Head: Data, Serialize, DeserializeOwned {}
         struct PackedGuest { sha256: String, gzip: Vec<u8> }

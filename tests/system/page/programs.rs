@@ -62,9 +62,9 @@ fn serve<'a>(page: &Page<'a>, file: &str) -> Page<'a> {
     while !text.contains(".run\n") {
         text += &lines.recv().unwrap_or_else(|_| panic!("it does not serve: {text}"));
     }
-    let (address, fragment) = text.lines().find(|line| line.starts_with("http://")).unwrap().split_once('#').unwrap();
-    let served = Page { browser: page.browser, address: address.to_owned() };
-    served.open(fragment);
+    let (address, path) = text.lines().find(|line| line.starts_with("http://")).unwrap().rsplit_once('/').unwrap();
+    let served = Page { browser: page.browser, address: format!("{address}/") };
+    served.open_sandbox(path);
     served
 }
 
@@ -108,6 +108,16 @@ fn without_a_wrong_step_the_ring_marks_nobody_and_no_button_stands_out() {
             await go(2.5);
             return [before, marked(), $('#first-offer').className];";
         assert_eq!(served.eval(script), json!([[], [], "act"]));
+    });
+}
+
+#[test]
+fn a_document_without_the_values_of_env_shows_the_digest_of_the_command() {
+    with_any_document(|page| {
+        let (folder, cluster) = written(&server(), &format!("{TWO}\nprogram.env.PASSWORD = 'made-up-password'"));
+        let digest = raftbox::Cluster::open(cluster).unwrap().run(3).unwrap().digest;
+        page.open_written(&folder, "cluster @cluster.toml --seeds 3", 0);
+        assert_eq!(page.text("#digest"), digest.to_string());
     });
 }
 

@@ -163,7 +163,12 @@ impl Page<'_> {
     /// Like [`Self::open`], but keeps the storage.
     pub(crate) fn open_again(&self, fragment: &str) {
         let fragment = if fragment.is_empty() { TOUR } else { fragment };
-        self.visit(&format!("sandbox.html#{fragment}"));
+        self.open_sandbox(&format!("sandbox.html#{fragment}"));
+    }
+
+    /// Visits a path of the sandbox, and waits as [`Self::open`] does.
+    pub(crate) fn open_sandbox(&self, path: &str) {
+        self.visit(path);
         let ready = "await until('opened a run', () =>
             /^[0-9a-f]{32}$/.test($('#digest')?.textContent) && $('#scenario')?.options.length !== 0 || $('#problem')?.textContent)";
         self.eval(ready);
@@ -177,8 +182,10 @@ impl Page<'_> {
         self.eval("await ahead()");
     }
 
-    /// Leaves the open document, and opens one of the page's folder.
+    /// Leaves the open document, and opens one of the page's folder. The run of [`given`] gets its token.
     pub(crate) fn visit(&self, path: &str) {
+        let given_url = FIXTURE.as_ref().unwrap().server.url();
+        let path = path.replace("sandbox.html#run=given.run", given_url.rsplit('/').next().unwrap());
         self.browser.leave().unwrap();
         self.browser.open(&format!("{}{path}", self.address)).unwrap();
     }

@@ -3,6 +3,16 @@
 // Where the whole page is one document, what finds its files.
 const whole = globalThis.raftbox;
 
+// `raftbox serve` hands out a user's run only with the token of the address that it has printed.
+const token = new URLSearchParams(location.search).get("token");
+
+// The URL of a file of the site, with that token. No other site gets it.
+function urlOf(path) {
+  const url = new URL(path, document.baseURI);
+  if (token && url.origin === location.origin) url.searchParams.set("token", token);
+  return url;
+}
+
 // The run file in a link of `raftbox cluster --share`.
 async function recorded(text, done) {
   try {
@@ -18,7 +28,8 @@ export async function load(path, done) {
   if (path.startsWith("events:")) return recorded(path.slice("events:".length), done);
   try {
     if (whole) return done(await whole.file(path), "");
-    const answer = await fetch(new URL(path, document.baseURI));
+    const answer = await fetch(urlOf(path));
+    if (answer.status === 403) return done(undefined, `${path} needs the token in the address that “raftbox serve” has printed.`);
     if (!answer.ok) return done(undefined, `${path}: there is no such file here`);
     done(new Uint8Array(await answer.arrayBuffer()), "");
   } catch (error) {
@@ -151,7 +162,7 @@ export async function programs(file, asks, done) {
   let run = file.slice();
   try {
     if (asks) {
-      const answer = await fetch(new URL("cluster.run", document.baseURI), { method: "POST", body: run });
+      const answer = await fetch(urlOf("cluster.run"), { method: "POST", body: run });
       if (!answer.ok) return done(undefined, `The cluster did not run: ${(await answer.text()).trim()}.`);
       run = new Uint8Array(await answer.arrayBuffer());
     }
@@ -205,6 +216,8 @@ export function address(text, isNew) {
 
 // Copies the address, and tells `done` whether that worked.
 export async function copy(done) {
+  // The token also leaves the address bar, from which the user copies if the clipboard fails.
+  if (token) history.replaceState(null, "", location.pathname + location.hash);
   // Some browsers never answer where they don't allow it.
   const late = new Promise((_, fail) => setTimeout(fail, 1000));
   try {

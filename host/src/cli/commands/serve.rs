@@ -107,11 +107,6 @@ fn site_with_nodes(
     }
 
     let has_programs = nodes.guests().is_none();
-    if has_programs {
-        let contents = "its programs, their variables and the files that they read";
-        writeln!(out, "note: all users of this machine can download this run, with {contents}")?;
-    }
-
     let mut site = Site::new(assets::find_or_build_page(environment, out)?, Some(run.write()));
     site.extra_files = extra_files;
     if !has_programs {

@@ -10,11 +10,11 @@ use crate::cli::results::report::Report;
 use crate::cluster::Nodes;
 use crate::cluster::guests::Guests;
 use crate::site::address::SiteAddress;
+use crate::site::shared_run;
 use raftbox_event::trace::{Digest, Keep};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::Header;
 use raftbox_tools::error::wrong;
-use raftbox_tools::run_file::RunFile;
 use raftbox_tools::share_link::{self, Broken, ShareLink, Written};
 use std::fmt::Display;
 
@@ -80,8 +80,7 @@ fn link_of_guests(
 
 /// Runs programs again, and returns a link with all their events, because the page cannot run programs.
 fn link_of_programs(nodes: &Nodes, header: &Header) -> Result<String, Error> {
-    let record = nodes.run(header, &header.bytes(), &nodes.disk(), Keep::All)?;
-    share_link::recorded(&RunFile::of(header.store(), &record.trace)).map_err(link_too_long)
+    share_link::recorded(&shared_run::record(nodes, header, &header.bytes())?).map_err(link_too_long)
 }
 
 fn link_too_long(reason: impl Display) -> Error {
