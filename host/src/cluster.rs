@@ -21,6 +21,7 @@
 //! | `nodes` | compiled nodes of either kind |
 //! | `guests`, `crates`, `scripts` | find, build and compile Raft guests |
 //! | `servers`, `source` | the same for programs |
+//! | `module_files` | the files that a program in a `wasm` file sees |
 
 mod account;
 mod built;
@@ -31,6 +32,7 @@ pub(crate) mod guests;
 mod inquiry;
 #[cfg(feature = "cli")]
 mod keep;
+mod module_files;
 pub(crate) mod nodes;
 mod pace;
 mod packing;

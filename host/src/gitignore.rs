@@ -52,20 +52,28 @@ impl IgnoreRules {
 ///
 /// `project_folder` can be any folder of the project. A relative `path` starts at the current folder.
 pub(crate) fn is_ignored(project_folder: &Path, path: &Path) -> io::Result<bool> {
+    for step in steps_from(project_folder, path)? {
+        if let (Some(folder), Some(name)) = (step.parent(), step.file_name())
+            && IgnoreRules::of_folder(folder)?.ignores(name)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Returns a path, the target of its links, and the folders above both that do not contain `project_folder`.
+pub(crate) fn steps_from(project_folder: &Path, path: &Path) -> io::Result<Vec<PathBuf>> {
     let project_folder = real_path(project_folder);
     let as_written = std::path::absolute(path)?;
     let link_target = path.canonicalize().ok();
 
+    let mut steps = Vec::new();
     for form in [as_written].into_iter().chain(link_target) {
-        for part in form.ancestors().take_while(|part| !project_folder.starts_with(real_path(part))) {
-            if let (Some(folder), Some(name)) = (part.parent(), part.file_name())
-                && IgnoreRules::of_folder(folder)?.ignores(name)
-            {
-                return Ok(true);
-            }
-        }
+        let below_project = form.ancestors().take_while(|step| !project_folder.starts_with(real_path(step)));
+        steps.extend(below_project.map(Path::to_owned));
     }
-    Ok(false)
+    Ok(steps)
 }
 
 /// Returns a folder and those above it that can belong to its project, from the innermost to the outermost.

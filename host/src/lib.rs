@@ -89,6 +89,8 @@ mod pack;
 #[cfg(feature = "run")]
 mod paths;
 #[cfg(feature = "run")]
+mod private_files;
+#[cfg(feature = "run")]
 mod progress;
 #[cfg(feature = "run")]
 mod scheduling;

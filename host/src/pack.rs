@@ -1,17 +1,22 @@
 //! Reads and writes *packs*. A pack holds a built cluster or built tests, for machines without sources or a compiler.
 //!
 //! A pack has a [`Head`], and a list of *parts*: the bytes of modules or files. [`pack_file`] has their encoding.
+//!
+//! A pack has only the name of a hidden or ignored file, and of a variable of the shell, unless a cluster file names it.
 
-use crate::Error;
+use crate::environment::variables;
 use crate::test_binary::Binary;
+use crate::{Error, private_files};
 use raftbox_programs::{Disk, Recording};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::compat::stored;
+use raftbox_toolchain::surroundings::{remove_inherited_values, restore_inherited_values};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files::{self, PACK_MARK};
 use raftbox_tools::pack_file::{self, Unreadable};
 use raftbox_tools::scope::Scope;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The most bytes of the files that the programs see.
@@ -71,12 +76,10 @@ fn read(file: &Path) -> Result<(Head, Vec<Vec<u8>>), Error> {
 /// Any seed can run from a pack, so it needs all files that a program could read.
 pub(crate) fn record_all_files(disk: &Disk, paths: impl IntoIterator<Item = PathBuf>) -> Result<Disk, Error> {
     let recorder = disk.recorder();
-    let mut paths = Vec::from_iter(paths);
-    paths.sort();
-    paths.dedup_by(|inner, outer| inner.starts_with(outer));
 
+    // A path inside another one needs its own visit, because the outer folder may withhold it.
     let mut bytes_left = FILES_MAX;
-    for path in &paths {
+    for path in &BTreeSet::from_iter(paths) {
         if let Err(file) = recorder.visit(path, &mut bytes_left) {
             let limit_mib = FILES_MAX >> 20;
             let what = format!("the programs see more than {limit_mib} MiB of files, such as {}", file.display());
@@ -121,6 +124,7 @@ pub(crate) fn read_cluster(file: &Path) -> Result<(Scenario, Option<u64>, Packed
 /// Writes test programs, and returns the size of the file.
 pub(crate) fn write_tests(file: &Path, binaries: &[Binary]) -> Result<u64, Error> {
     let disk = binaries.first().map(|first| first.settings.disk.clone()).unwrap_or_default();
+    let disk = private_files::withheld_from(&disk);
     let mounts = binaries.iter().flat_map(|binary| &binary.settings.mounts);
     let mut machine = record_all_files(&disk, mounts.map(|(_, host_path)| host_path.clone()))?.take_recording();
 
@@ -128,10 +132,16 @@ pub(crate) fn write_tests(file: &Path, binaries: &[Binary]) -> Result<u64, Error
     let (files, contents): (_, Vec<_>) = std::mem::take(&mut machine.files).into_iter().unzip();
     let modules = binaries.iter().map(|binary| binary.module.as_slice());
     let parts: Vec<&[u8]> = modules.chain(contents.iter().map(Vec::as_slice)).collect();
-    write(file, &Head::Tests { binaries: binaries.to_vec(), machine, files }, &parts)
+
+    let shell = variables();
+    let mut stored_binaries = binaries.to_vec();
+    for binary in &mut stored_binaries {
+        remove_inherited_values(&mut binary.settings, &shell);
+    }
+    write(file, &Head::Tests { binaries: stored_binaries, machine, files }, &parts)
 }
 
-/// Reads test programs. They see the files in the pack, and none of this host.
+/// Reads test programs. They see the files in the pack, and none of this host. They inherit from its shell.
 pub(crate) fn read_tests(file: &Path) -> Result<Vec<Binary>, Error> {
     let (Head::Tests { mut binaries, mut machine, files }, parts) = read(file)? else {
         let path = file.display();
@@ -145,8 +155,10 @@ pub(crate) fn read_tests(file: &Path) -> Result<Vec<Binary>, Error> {
     machine.files = files.into_iter().zip(parts).collect();
 
     let disk = Disk::replay(machine);
+    let shell = variables();
     for binary in &mut binaries {
         binary.settings.disk = disk.clone();
+        restore_inherited_values(&mut binary.settings, &shell);
     }
     Ok(binaries)
 }

@@ -16,6 +16,7 @@ mod mappings;
 mod members;
 mod modules;
 mod moves;
+mod private;
 mod replicas;
 mod resources;
 mod stores;

@@ -195,6 +195,8 @@ pub struct Programs {
     censuses: Vec<(NodeId, Census)>,
     /// The locations in the code of the busy loops that raftbox has paused.
     paused_loops: BTreeSet<String>,
+    /// The paths of the user's hidden or ignored files that programs have looked for.
+    withheld_files: BTreeSet<String>,
     /// The cached result of [`failures`](Self::failures), which returns a reference. The next event clears it.
     pub(crate) compat_failures: OnceLock<Vec<Failure>>,
 }
@@ -394,6 +396,10 @@ impl Programs {
                 self.paused_loops.insert(location.to_owned());
                 return;
             }
+            Some(HostLine::Withheld(path)) => {
+                self.withheld_files.insert(path.to_owned());
+                return;
+            }
             Some(HostLine::Limit(_)) => return,
             Some(HostLine::Unsupported(call)) => self.unsupported_calls.add(self.last_event.number(), node, call),
             _ => {}
@@ -502,6 +508,12 @@ impl Programs {
     #[doc(hidden)]
     pub fn paused_loops(&self) -> impl Iterator<Item = &str> {
         self.paused_loops.iter().map(String::as_str)
+    }
+
+    /// The paths of the hidden or ignored files that programs have looked for, and that raftbox has withheld.
+    #[doc(hidden)]
+    pub fn withheld_files(&self) -> impl Iterator<Item = &str> {
+        self.withheld_files.iter().map(String::as_str)
     }
 
     /// The servers that have applied nothing in a Raft group of their peers, each with that group.

@@ -8,19 +8,22 @@
 
 use std::fmt;
 
-/// The start of each line, except for the line about a busy loop.
+/// The start of each line, except for those about a busy loop and a withheld file.
 pub const PREFIX: &str = "raftbox: ";
 const UNSUPPORTED: &str = "raftbox: the program calls ";
 const CALL_FAILS: &str = ", which raftbox does not support; the call fails";
 const IN_TEST: &str = " in ";
 const LIMIT: &str = "raftbox: the program needs ";
 const LOOP: &str = "raftbox pauses a loop that never waits: ";
+const WITHHELD: &str = "raftbox withholds a hidden or ignored file: ";
 
 /// A line of the host.
 #[derive(Clone, Copy, Debug)]
 pub enum HostLine<'a> {
     /// The host pauses a busy loop at this place in the code for the first time.
     Loop(&'a str),
+    /// The program looks for the user's hidden or ignored file at this path, and does not find it.
+    Withheld(&'a str),
     /// A call fails, and the program goes on.
     Unsupported(UnsupportedCall<'a>),
     /// The program has reached a limit of the machine.
@@ -35,6 +38,7 @@ impl<'a> HostLine<'a> {
     pub fn parse(line: &'a str) -> Option<Self> {
         match line {
             _ if let Some(place) = line.strip_prefix(LOOP) => Some(Self::Loop(place)),
+            _ if let Some(path) = line.strip_prefix(WITHHELD) => Some(Self::Withheld(path)),
             _ if let Some(call) = line.strip_prefix(UNSUPPORTED) => {
                 Some(Self::Unsupported(UnsupportedCall::parse(call)))
             }
@@ -48,6 +52,7 @@ impl fmt::Display for HostLine<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Loop(place) => write!(f, "{LOOP}{place}"),
+            Self::Withheld(path) => write!(f, "{WITHHELD}{path}"),
             Self::Unsupported(call) => write!(f, "{UNSUPPORTED}{call}{CALL_FAILS}"),
             Self::Limit(limit) => write!(f, "{LIMIT}{limit}"),
             Self::Other(message) => write!(f, "{PREFIX}{message}"),

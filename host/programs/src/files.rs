@@ -15,6 +15,7 @@
 //! | `lookup` | resolves paths |
 //! | `descriptors` | the descriptor table of a process |
 //! | `load`, `disk` | mounts, and the reads of the real machine |
+//! | `withheld` | the hidden and ignored files that a program looks for |
 //! | `system` | the system files of Linux |
 //! | `names` | the journal that keeps names on a simulated disk |
 //! | `locks`, `mappings`, `pipes`, `watches` | `flock`, `mmap`, pipes and inotify |
@@ -31,6 +32,7 @@ mod names;
 pub(crate) mod pipes;
 mod system;
 mod watches;
+mod withheld;
 
 pub(crate) use captured::CapturedFiles;
 pub use captured::WrittenFile;
@@ -190,6 +192,7 @@ pub(crate) struct Files {
     pub(crate) mappings: Mappings,
     pub(crate) watches: watches::Watches,
     pub(crate) pipes: pipes::NamedPipes,
+    pub(crate) withheld: withheld::Withheld,
 }
 
 impl Files {
@@ -207,6 +210,7 @@ impl Files {
             mappings: Mappings::default(),
             watches: watches::Watches::default(),
             pipes: pipes::NamedPipes::default(),
+            withheld: withheld::Withheld::default(),
         };
 
         // The root has the name `/`, and is open when a program starts.
@@ -304,6 +308,7 @@ impl Files {
     /// Gives an inode a name.
     fn link(&mut self, resolved: &ResolvedPath, inode: InodeId, now: Nanos) -> SyscallResult {
         self.entries(resolved.folder)?.insert(resolved.name.clone(), inode);
+        self.withheld.remove(resolved);
         self.inodes[inode].link_count += 1;
         self.inodes[resolved.folder].modified = now;
         if let Content::Folder { parent, .. } = &mut self.inodes[inode].content {

@@ -27,11 +27,17 @@ pub struct Settings {
     pub args: Vec<String>,
     /// The environment: names and values.
     pub environment: Vec<(String, String)>,
+    /// The names in `environment` that a test has inherited from the user's shell. A pack lacks their values.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub inherited: Vec<String>,
     /// The real folders and files that the program sees: the path in the program, and the path on the user's machine.
     pub mounts: Vec<(String, PathBuf)>,
     /// Further folders that exist at the start.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub folders: Vec<String>,
+    /// The names of the user's files that would be in `/`, if they were not hidden or ignored.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub withheld_in_root: Vec<String>,
     /// The source of the mounts: the user's machine, or a recording of it.
     #[serde(skip)]
     pub disk: Disk,
@@ -131,8 +137,10 @@ impl Settings {
         Self {
             args: vec![name],
             environment,
+            inherited: Vec::new(),
             mounts: Vec::new(),
             folders: Vec::new(),
+            withheld_in_root: Vec::new(),
             disk: Disk::default(),
             hosts: String::new(),
             host_name: "localhost".into(),
@@ -193,6 +201,7 @@ impl Settings {
         if !quirks.no_system_files {
             self.add_system_files(&mut files, quirks, created_at)?;
         }
+        files.withhold_in_root(&self.withheld_in_root);
         Ok(files)
     }
 

@@ -236,7 +236,7 @@ impl Cluster {
     }
 
     /// Saves a seed with its nodes, for [`replay`](Self::replay) and `raftbox serve FILE` on any machine. The file has
-    /// the variables that programs get from your shell.
+    /// the values of `env` and `pass_env`, and the files that the programs have read.
     pub fn save(&self, seed: u64, file: impl AsRef<Path>) -> Result<(), Error> {
         files::check_out(file.as_ref())?;
         let run = self.with_seed(seed, |built| built.nodes.record(&built.header(seed), Keep::All))?;

@@ -20,13 +20,13 @@ use super::nodes::Nodes;
 use super::pace;
 use super::scripts::is_script;
 use super::servers::Servers;
-use super::{packing, pitfalls};
+use super::{module_files, packing, pitfalls};
 use crate::Error;
 use crate::compilers::scope_of_builds;
 use crate::environment::Environment;
 use crate::kept::KeptFile;
 use crate::pack::{self, PackedNodes};
-use crate::paths::is_scenario_file;
+use crate::paths::{folder_of, is_scenario_file};
 use raftbox_event::SERVERS_MAX;
 use raftbox_scenario::builds::is_module;
 use raftbox_scenario::compat::lesson::LessonFile;
@@ -362,7 +362,8 @@ impl Recipe {
                 packing::compile(packed, &scenario, environment)?
             }
             _ if scenario.has_programs() => {
-                let servers = Servers::build(&scenario, environment, warnings)?;
+                let folder = file.as_ref().map_or(Path::new("."), |file| folder_of(Path::new(&file.path)));
+                let servers = Servers::build_in(folder, &scenario, environment, warnings)?;
                 scope.merge(&scope_of_builds(&servers.modules));
                 for text in pitfalls::find(&scenario, servers.sources(&scenario)) {
                     writeln!(warnings, "warning: {text}")?;
@@ -431,27 +432,6 @@ fn parse_setting(value: &str) -> Setting {
     }
 }
 
-/// Mounts the entries of `folder`, that of the cluster file, for a program that is given as a module.
-///
-/// Such a program sees the folder of its module as `/`. The entries of that folder take precedence.
-fn add_files_beside(program: &mut Program, folder: &Path) {
-    for other in &mut program.other {
-        add_files_beside(other, folder);
-    }
-
-    let Some(module_folder) = program.wasm.as_deref().and_then(Path::parent) else { return };
-    let Ok(entries) = std::fs::read_dir(folder.join(".")) else { return };
-    for entry in entries.flatten() {
-        let name = entry.file_name().to_string_lossy().into_owned();
-        // The simulated machine has its own `/dev`, `/etc`, `/home` and `/tmp`.
-        let is_reserved = matches!(&*name, "dev" | "etc" | "home" | "tmp");
-        if !module_folder.join(&name).exists() && entry.path().exists() && !is_reserved {
-            let host_path = folder.join(&name).to_string_lossy().into_owned();
-            program.files.entry(format!("/{name}")).or_insert(host_path);
-        }
-    }
-}
-
 /// Makes the paths in the file of a cluster relative to the current folder, and checks that they exist.
 ///
 /// `name` and `text` are those of the file. A scenario without a name also gets that of the file here.
@@ -465,7 +445,7 @@ fn locate_programs(scenario: &mut Scenario, name: &str, text: &str) -> Result<()
     let folder = path.parent().unwrap_or(Path::new(""));
     scenario.locate_programs(folder);
     for program in scenario.top_level_programs_mut() {
-        add_files_beside(program, folder);
+        module_files::add_files_beside(program, folder).map_err(|error| wrong(error.to_string()))?;
     }
 
     for (index, (key, program)) in scenario.programs().enumerate() {

@@ -11,8 +11,8 @@
 //! A `Disk` here is the programs' read-only view of the host's files. It can record what they read, or replay that.
 
 use super::source;
-use crate::Error;
 use crate::environment::{ENDS_SEEDS, Environment};
+use crate::{Error, private_files};
 use raftbox_event::{names, printable};
 use raftbox_programs::compat::Version;
 use raftbox_programs::engine::{Kind, Programs};
@@ -26,7 +26,7 @@ use raftbox_tools::run_file::{PackedGuest, RunFile};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::OnceLock;
 
@@ -41,7 +41,7 @@ pub(crate) struct Servers {
     pub(crate) sha256: Vec<String>,
     /// The modules, compressed.
     packed: OnceLock<Vec<PackedGuest>>,
-    /// The files of the host that the programs can read.
+    /// The files of the host that the programs can read. It withholds the hidden and the ignored ones.
     pub(crate) disk: Disk,
     /// Whether the client is a Go test.
     is_tested: bool,
@@ -145,8 +145,19 @@ impl Servers {
         self.modules.iter().any(|module| raftbox_programs::has_failpoints(module))
     }
 
-    /// Builds the programs of a scenario.
+    /// Builds the programs of a saved run again. Their project is that of the current folder.
+    #[cfg(feature = "cli")]
     pub(crate) fn build(
+        scenario: &Scenario,
+        environment: &Environment,
+        warnings: &mut dyn Write,
+    ) -> Result<Self, Error> {
+        Self::build_in(Path::new("."), scenario, environment, warnings)
+    }
+
+    /// Builds the programs of a cluster file that is in `folder`.
+    pub(super) fn build_in(
+        folder: &Path,
         scenario: &Scenario,
         environment: &Environment,
         warnings: &mut dyn Write,
@@ -154,10 +165,11 @@ impl Servers {
         let mut programs = Vec::new();
         let mut inherited = BTreeSet::new();
         for (_, program) in scenario.programs() {
-            programs.push(source::build(program, scenario, &mut inherited, environment, warnings)?);
+            programs.push(source::build(program, scenario, folder, &mut inherited, environment, warnings)?);
         }
         let is_tested = scenario.programs().any(|(_, program)| program.go_test.is_some());
-        Ok(Self { inherited, ..Self::new(programs, is_tested, environment)? })
+        let disk = private_files::withheld_from(&Disk::default());
+        Ok(Self { disk, inherited, ..Self::new(programs, is_tested, environment)? })
     }
 
     /// Returns the programs in a run file.

@@ -8,6 +8,7 @@
 //!
 //! Go programs use a patched standard library. The versions of that patch are numbered, and called *schedules*.
 
+use super::module_files;
 use crate::Error;
 use crate::compilers::{WASI_COMMAND_DESCRIPTION, find_cargo_workspace, find_go, print_go_warnings};
 use crate::environment::{Environment, variables};
@@ -60,6 +61,7 @@ struct Compiled {
 pub(super) fn build(
     source: &scenario::Program,
     scenario: &Scenario,
+    cluster_folder: &Path,
     inherited: &mut BTreeSet<String>,
     environment: &Environment,
     warnings: &mut dyn Write,
@@ -73,7 +75,7 @@ pub(super) fn build(
     let Compiled { module, mut settings, operations } = match kind {
         Source::Rust if source.is_adapter() => build_rust_adapter(path, &source.flags, environment, warnings)?,
         Source::Rust => build_rust(path, &source.flags, environment, warnings)?,
-        Source::Wasm => read_module(path)?,
+        Source::Wasm => read_module(path, cluster_folder)?,
         Source::Go | Source::GoTest => {
             let _progress = environment.show_progress(&format!("compiling {}", path.display()));
             build_go(path, source, is_test, environment, warnings)?
@@ -153,12 +155,11 @@ pub(crate) fn build_for_debugger(
     build.map_err(|failure| Error::Build(failure.0))
 }
 
-/// Reads a ready module, which sees its own folder as `/`.
-fn read_module(path: &Path) -> Result<Compiled, Error> {
+/// Reads a ready module.
+fn read_module(path: &Path, cluster_folder: &Path) -> Result<Compiled, Error> {
     let module = files::read(path, WASI_COMMAND_DESCRIPTION)?;
     let mut settings = Settings::new(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
-    let folder = path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
-    settings.mounts = vec![("/".into(), folder.to_owned())];
+    module_files::mount(&mut settings, path, cluster_folder).map_err(|error| wrong(error.to_string()))?;
     Ok(Compiled { module, settings, operations: Operations::default() })
 }
 

@@ -19,6 +19,7 @@ use crate::{Error, pack};
 use raftbox_programs::Settings;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{Package, Tests, Toolchain, Uncompiled, harness};
+use raftbox_toolchain::surroundings::passed_on;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use std::io::Write;
@@ -63,6 +64,7 @@ pub(crate) fn read_command_or_pack(
         settings.args.extend_from_slice(args);
         settings.environment.retain(|(name, _)| env.iter().all(|(overridden, _)| overridden != name));
         settings.environment.extend_from_slice(env);
+        settings.inherited.retain(|name| env.iter().all(|(overridden, _)| overridden != name));
     }
     Ok(binaries)
 }
@@ -112,7 +114,9 @@ pub(crate) fn build_go_package(
     let imitates_go_test = flags.tests_overlap();
 
     let module = module.unwrap_or_default();
-    let mut settings = go.layout(package).settings(&module, flags, &variables());
+    let shell = variables();
+    let mut settings = go.layout(package).settings(&module, flags, &shell);
+    settings.inherited = inherited_names(&settings, &shell);
     if imitates_go_test {
         // Under `go test`, the program is a file with an absolute path, and tests with `t.Parallel` overlap.
         harness::install(&mut settings);
@@ -128,6 +132,13 @@ pub(crate) fn build_go_package(
         ..Binary::new(name.clone(), Language::Go, module, settings)
     };
     Ok((binary, uncompiled))
+}
+
+/// Returns the sorted names of the variables that a test has got from the shell.
+fn inherited_names(settings: &Settings, shell: &[(String, String)]) -> Vec<String> {
+    let mut names = Vec::from_iter(passed_on(settings, shell).map(str::to_owned));
+    names.sort();
+    names
 }
 
 /// Builds the tests of all Go packages that the flags select. Stops at the first package that fails to build.
@@ -160,9 +171,14 @@ pub(crate) fn build_cargo_tests(
     let workspace = find_cargo_workspace(folder, cargo_flags, for_tests, environment, warnings)?;
     let artifacts = workspace.build(for_tests, environment.progress).map_err(|failure| Error::Build(failure.0))?;
 
+    // Cargo's own variables come from the build, even if the shell has the same ones.
+    let mut shell = variables();
+    shell.retain(|(name, _)| !name.starts_with("CARGO"));
+
     let mut binaries = Vec::new();
     for artifact in artifacts {
-        let mut settings = workspace.settings(&artifact, &variables());
+        let mut settings = workspace.settings(&artifact, &shell);
+        settings.inherited = inherited_names(&settings, &shell);
         settings.args.extend_from_slice(&test_args);
         let name = artifact.source.to_string_lossy().into_owned();
         let binary = Binary::new(name, Language::Rust, artifact.module, settings);

@@ -489,8 +489,12 @@ impl Runner {
     }
 }
 
-/// Returns the failure of a test. If a limit of the machine can have caused it, the test has no result.
+/// Returns the failure of a test. If a limit of the machine or a file that its pack lacks can have caused it, the test
+/// has no result.
 fn failure_of_test(run: &Run, test: &str, reason: String) -> Failure {
+    if let Some(path) = run.withheld_from(test) {
+        return Failure::new(test, None, format!("it fails without {path}, which its pack lacks: {reason}"));
+    }
     match run.limit_of(test) {
         Some(limit) => Failure::new(test, None, format!("it needs {limit}")),
         // A test has no events, so the number of its clock reads stands in for the event of a failure.

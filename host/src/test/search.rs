@@ -18,7 +18,8 @@ use crate::test_binary::Binary;
 use crate::tool::Tool;
 use raftbox_check::assertions;
 use raftbox_event::trace::Digest;
-use raftbox_programs::Settings;
+use raftbox_event::{names, printable};
+use raftbox_programs::{Outcome as Run, Settings};
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::sha256;
 use raftbox_sim::engine::Abort;
@@ -28,7 +29,7 @@ use raftbox_tools::hunt::coverage::Coverage;
 use raftbox_tools::hunt::ledger::{self, Before};
 use raftbox_tools::hunt::tally::Tally;
 use raftbox_tools::hunt::{DETERMINISM, Outcome};
-use raftbox_tools::scope::{Item, Topic};
+use raftbox_tools::scope::{Item, Scope, Topic};
 use raftbox_tools::search::{About, Probes, Searchable, Worker};
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, Receiver};
@@ -211,6 +212,7 @@ impl OutcomeBuilder {
         for location in &run.loops {
             scope.add_loop(location, "--loop-pause 0s");
         }
+        add_missing_inputs(scope, &runner.binary.settings, &run);
         raft::add_to_scope(scope, &run, seed, runner.scheduling.is_strict);
         if run.excused > 0 {
             let item = Item { seed: Some(seed), ..Item::counted(run.excused).because("--loop-pause 10ms") };
@@ -226,6 +228,22 @@ impl OutcomeBuilder {
         self.outcome.failures.sort_by_key(|failure| failure.property != DETERMINISM);
         self.outcome.tally.recorded.merge(&count::scope(&self.census));
         self.outcome
+    }
+}
+
+/// Warns of the variables and files that tests had when they were packed, and that they lack now.
+fn add_missing_inputs(scope: &mut Scope, settings: &Settings, run: &Run) {
+    let missing_variables = Vec::from_iter(settings.inherited.iter().filter(|name| std::env::var_os(name).is_none()));
+    if !missing_variables.is_empty() {
+        let missing_variables = names(missing_variables);
+        let shown = printable(&missing_variables);
+        let why = format_args!("the tests were packed with variables that your shell lacks: {shown}");
+        scope.add_withheld(&missing_variables, why);
+    }
+    for (_, path) in &run.withheld {
+        let shown = printable(path);
+        let remedy = "if a test needs it, run that test without a pack";
+        scope.add_withheld(path, format_args!("the pack lacks the hidden or ignored {shown}; {remedy}"));
     }
 }
 

@@ -63,6 +63,34 @@ pub fn passed_on<'a>(settings: &'a Settings, environment: &'a [(String, String)]
     environment.iter().filter(is_passed).map(|(name, _)| name.as_str())
 }
 
+/// Removes the values that a test has inherited from `shell`, so that a pack can store its settings.
+///
+/// Each variable keeps its place, and the part that raftbox has appended to the user's value.
+pub fn remove_inherited_values(settings: &mut Settings, shell: &[(String, String)]) {
+    for (name, value) in settings.environment.iter_mut().filter(|(name, _)| settings.inherited.contains(name)) {
+        let appended = value.strip_prefix(value_in(shell, name).unwrap_or_default());
+        *value = appended.unwrap_or_default().to_owned();
+    }
+}
+
+/// Gives a test from a pack the values that it inherits from this `shell`. A variable that the shell lacks is unset.
+pub fn restore_inherited_values(settings: &mut Settings, shell: &[(String, String)]) {
+    for name in &settings.inherited {
+        let index = settings.environment.iter().position(|(existing, _)| existing == name);
+        let appended = index.map(|index| settings.environment.remove(index).1).unwrap_or_default();
+        let value = match value_in(shell, name) {
+            Some(value) => format!("{value}{appended}"),
+            None if appended.is_empty() => continue,
+            None => appended.trim_start_matches(',').to_owned(),
+        };
+        settings.environment.insert(index.unwrap_or(settings.environment.len()), (name.clone(), value));
+    }
+}
+
+fn value_in<'a>(variables: &'a [(String, String)], name: &str) -> Option<&'a str> {
+    variables.iter().find(|(existing, _)| existing == name).map(|(_, value)| value.as_str())
+}
+
 /// Mounts the user's sources in `/src`, so that a seed gives the same run in any folder.
 ///
 /// A mount is a path on the simulated machine, and the user's folder that appears there. The sources are the mounts
@@ -154,5 +182,23 @@ mod tests {
         assert_eq!(passed_on(&settings, &debug).count(), 0);
         settings.environment = variables(&[("GODEBUG", "gctrace=1,invalidptr=0")]);
         assert_eq!(passed_on(&settings, &debug).count(), 1);
+    }
+
+    #[test]
+    fn a_stored_test_inherits_its_values_again() {
+        let shell = variables(&[("GODEBUG", "gctrace=1"), ("TOKEN", "secret")]);
+        let original = variables(&[("GODEBUG", "gctrace=1,invalidptr=0"), ("TOKEN", "secret"), ("PWD", "/a")]);
+        let mut stored = Settings { environment: original.clone(), ..Settings::new(String::new()) };
+        stored.inherited = passed_on(&stored, &shell).map(str::to_owned).collect();
+        remove_inherited_values(&mut stored, &shell);
+        assert_eq!(stored.environment, variables(&[("GODEBUG", ",invalidptr=0"), ("TOKEN", ""), ("PWD", "/a")]));
+
+        let restored_in = |shell: &[(String, String)]| {
+            let mut settings = stored.clone();
+            restore_inherited_values(&mut settings, shell);
+            settings.environment
+        };
+        assert_eq!(restored_in(&shell), original);
+        assert_eq!(restored_in(&[]), variables(&[("GODEBUG", "invalidptr=0"), ("PWD", "/a")]));
     }
 }

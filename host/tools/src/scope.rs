@@ -101,6 +101,9 @@ pub enum Topic {
     Move,
     /// The situation of a kept file. It counts the runs that have reached it.
     Situation,
+    /// A private file or variable that a program did not get. Its count is always 0, so that it is reported as a gap
+    /// with a warning.
+    Withheld,
 }
 
 /// The name of the item that counts tests.
@@ -236,7 +239,7 @@ impl Gap {
     /// Whether it warns of a thing that did happen, such as a paused loop. Each report has it.
     #[must_use]
     pub fn is_observation(&self) -> bool {
-        matches!(self.topic, Topic::Loop | Topic::Raft)
+        matches!(self.topic, Topic::Loop | Topic::Raft | Topic::Withheld)
     }
 
     /// Whether a search reports it even if all seeds have failed. A failure ends its run early, so other gaps then say

@@ -424,6 +424,9 @@ pub(super) fn fd_readdir(
         folder.listing = process.kernel.files.list_entries(inode)?;
         process.kernel.unusual.shuffle(&mut folder.listing);
         process.note_read(inode, 0..0);
+        if let Some(path) = process.kernel.files.note_listing(inode) {
+            super::paths::report_withheld(process, &path)?;
+        }
     }
 
     // The loop borrows the whole process, so the snapshot leaves its descriptor meanwhile.

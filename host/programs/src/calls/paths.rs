@@ -14,6 +14,7 @@ use crate::files::{
 use crate::memory::{Buffer, GuestPtr, Memory};
 use crate::nanos::Nanos;
 use crate::process::Process;
+use raftbox_observe::host_line::HostLine;
 use raftbox_observe::source::FileRead;
 
 /// The values of WASI's `lookupflags`: whether a symbolic link at the end of a path is followed.
@@ -66,7 +67,20 @@ fn look_up(
     if path.len() >= PATH_MAX && !process.kernel.quirks.unlimited_path_length {
         return Err(Errno::NameTooLong.into());
     }
-    process.kernel.files.look_up(base, path, last)
+    let (lookup, withheld_path) = process.kernel.files.look_up_for_program(base, path, last);
+    if let Some(path) = withheld_path {
+        report_withheld(process, &path)?;
+    }
+    lookup
+}
+
+/// Reports a hidden or ignored file that the program wants. In a cluster that is a printed line, so a replay has it too.
+/// The result of a test takes these paths from its files.
+pub(super) fn report_withheld(process: &mut Process, path: &str) -> SyscallResult {
+    match &mut process.kernel.machine {
+        Some(machine) => machine.print_host_line(&HostLine::Withheld(path).to_string()),
+        None => Ok(()),
+    }
 }
 
 /// Records that the program looks for a file. Only a replay that explains a failure has a `witness` for that.

@@ -9,13 +9,15 @@
 //! | [`Disk::recorder`] | the same, and go into a [`Recording`] | saving a run |
 //! | [`Disk::replay`] | a recording | repeating a saved run on any machine |
 //!
+//! A disk can [withhold](Disk::withholding) some entries of its folders. A recording then has only their names.
+//!
 //! The clones of a disk share their recording, and their list of used paths.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::{fs, io};
+use std::{fmt, fs, io};
 
 /// A folder, a file or a symbolic link in the real file system.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +38,9 @@ pub struct Recording {
     entries: BTreeMap<PathBuf, Option<Entry>>,
     /// The sorted names in each folder.
     folders: BTreeMap<PathBuf, Vec<String>>,
+    /// The sorted names that each folder has too, and that programs do not see.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    withheld: BTreeMap<PathBuf, Vec<String>>,
     /// The contents of the files that were read.
     #[serde(skip)]
     pub files: BTreeMap<PathBuf, Vec<u8>>,
@@ -56,7 +61,7 @@ impl Recording {
     #[must_use]
     pub fn hash(&self) -> u64 {
         let files = Vec::from_iter(self.files.iter().map(|(path, bytes)| (path, xxhash_rust::xxh3::xxh3_128(bytes))));
-        xxhash_rust::xxh3::xxh3_64(format!("{:?}", (&self.entries, &self.folders, files)).as_bytes())
+        xxhash_rust::xxh3::xxh3_64(format!("{:?}", (&self.entries, &self.folders, &self.withheld, files)).as_bytes())
     }
 }
 
@@ -64,11 +69,25 @@ impl Recording {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Questions([Vec<PathBuf>; 3]);
 
+/// Whether the entry of a real folder with this name is withheld.
+type IsWithheld = dyn Fn(&Path, &str) -> io::Result<bool> + Send + Sync;
+
+#[derive(Clone)]
+struct Filter(Arc<IsWithheld>);
+
+impl fmt::Debug for Filter {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Filter")
+    }
+}
+
 /// The source of the files that programs see: the real file system, or a recording.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
     /// The recording that has all answers, so that nothing reaches the real file system.
     source: Option<Arc<Recording>>,
+    /// Selects the real files that programs do not see. A recording has its own list of them.
+    filter: Option<Filter>,
     /// The answers so far, if the disk records them.
     answers: Option<Arc<Mutex<Recording>>>,
     /// The files that were read, and the folders that were listed.
@@ -100,7 +119,18 @@ impl Disk {
     /// Returns a disk with the same files, which records its answers.
     #[must_use]
     pub fn recorder(&self) -> Self {
-        Self { source: self.source.clone(), answers: Some(Arc::default()), ..Self::default() }
+        Self { answers: Some(Arc::default()), ..self.with_same_files() }
+    }
+
+    /// Returns a disk whose folders lack each name that `is_withheld` selects. A mount of such a path still works.
+    #[must_use]
+    pub fn withholding(&self, is_withheld: impl Fn(&Path, &str) -> io::Result<bool> + Send + Sync + 'static) -> Self {
+        Self { filter: Some(Filter(Arc::new(is_withheld))), ..self.with_same_files() }
+    }
+
+    /// Returns a disk that shares no answers, uses or errors with this one.
+    fn with_same_files(&self) -> Self {
+        Self { source: self.source.clone(), filter: self.filter.clone(), ..Self::default() }
     }
 
     /// Returns its present answers to some questions.
@@ -112,6 +142,7 @@ impl Disk {
         }
         for path in folders {
             recorder.names(path);
+            recorder.withheld_names(path);
         }
         for path in files {
             recorder.read(path);
@@ -129,7 +160,9 @@ impl Disk {
     #[must_use]
     pub fn take_recording(&self) -> Recording {
         let Some(answers) = &self.answers else { return Recording::default() };
-        std::mem::take(&mut *lock(answers))
+        let mut recording = std::mem::take(&mut *lock(answers));
+        recording.withheld.retain(|_, names| !names.is_empty());
+        recording
     }
 
     /// Asks for everything at and below a path, so that a recorder has all that a program can read there. The folders
@@ -140,9 +173,14 @@ impl Disk {
     pub fn visit(&self, path: &Path, budget_bytes: &mut u64) -> Result<(), PathBuf> {
         let Some(entry) = self.entry(path) else { return Ok(()) };
         if !entry.is_folder {
-            *budget_bytes = budget_bytes.checked_sub(entry.size).ok_or(path)?;
-            self.read(path);
+            // Mounts can overlap.
+            let is_recorded = self.answers.as_ref().is_some_and(|answers| lock(answers).files.contains_key(path));
+            if !is_recorded {
+                *budget_bytes = budget_bytes.checked_sub(entry.size).ok_or(path)?;
+                self.read(path);
+            }
         } else if !path.ends_with(".git") && self.entry(&path.join("CACHEDIR.TAG")).is_none() {
+            self.withheld_names(path);
             for path in self.names(path).iter().map(|name| path.join(name)) {
                 // A program follows links by itself, among the files that it sees.
                 if self.entry(&path).is_some_and(|entry| entry.link.is_none()) {
@@ -166,7 +204,7 @@ impl Disk {
     /// Returns the bytes of a file, or the names and links in a folder. `take_used` does not list this read.
     #[must_use]
     pub fn content(&self, path: &Path) -> Vec<u8> {
-        let disk = Self { source: self.source.clone(), ..Self::default() };
+        let disk = self.with_same_files();
         let with_link = |name: String| match disk.entry(&path.join(&name)).and_then(|entry| entry.link) {
             Some(target) => format!("{name}\0{target}"),
             None => name,
@@ -174,7 +212,8 @@ impl Disk {
 
         // For a folder, the read gives no bytes. For a file, the listing has no names.
         let mut content = disk.read(path);
-        let names: Vec<String> = disk.names(path).into_iter().map(with_link).collect();
+        let mut names: Vec<String> = disk.names(path).into_iter().map(with_link).collect();
+        names.extend(disk.withheld_names(path).iter().map(|name| format!("\0{name}")));
         content.extend(names.join("/").into_bytes());
         content
     }
@@ -187,7 +226,7 @@ impl Disk {
         path: &Path,
         table: fn(&Recording) -> &BTreeMap<PathBuf, T>,
         table_mut: fn(&mut Recording) -> &mut BTreeMap<PathBuf, T>,
-        read_real: fn(&Path) -> io::Result<T>,
+        read_real: impl Fn(&Path) -> io::Result<T>,
     ) -> T {
         let find_answer = || match &self.source {
             Some(recording) => table(recording).get(path).cloned().unwrap_or_default(),
@@ -212,7 +251,32 @@ impl Disk {
     /// Returns the names in a folder, in order.
     pub(super) fn names(&self, folder: &Path) -> Vec<String> {
         self.note_use(folder);
-        self.answer(folder, |all| &all.folders, |all| &mut all.folders, read_names)
+        self.answer(folder, |all| &all.folders, |all| &mut all.folders, |folder| Ok(self.split_names(folder)?.visible))
+    }
+
+    /// Returns the names that a folder has too, and that programs do not see.
+    pub(super) fn withheld_names(&self, folder: &Path) -> Vec<String> {
+        if self.filter.is_none() && self.source.is_none() {
+            return Vec::new();
+        }
+        self.answer(
+            folder,
+            |all| &all.withheld,
+            |all| &mut all.withheld,
+            |folder| Ok(self.split_names(folder)?.withheld),
+        )
+    }
+
+    /// Reads the names in a real folder, and applies the filter.
+    fn split_names(&self, folder: &Path) -> io::Result<Names> {
+        let mut names = Names::default();
+        for name in read_names(folder)? {
+            match &self.filter {
+                Some(Filter(is_withheld)) if is_withheld(folder, &name)? => names.withheld.push(name),
+                _ => names.visible.push(name),
+            }
+        }
+        Ok(names)
     }
 
     /// Returns the bytes of a file.
@@ -220,6 +284,13 @@ impl Disk {
         self.note_use(file);
         self.answer(file, |all| &all.files, |all| &mut all.files, |file| fs::read(file))
     }
+}
+
+/// The names in a real folder.
+#[derive(Default)]
+struct Names {
+    visible: Vec<String>,
+    withheld: Vec<String>,
 }
 
 /// Returns the real path for one that a program sees. Programs see U+FFFD in place of the bytes of a name that are no

@@ -105,6 +105,7 @@ impl Files {
                 source.get_or_insert(path);
             }
         }
+        self.withhold(folder, self.disk.withheld_names(&source));
     }
 
     /// Notes that the program has seen the size of a file, so that its run depends on that file.

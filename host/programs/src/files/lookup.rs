@@ -79,6 +79,9 @@ impl Files {
             _ if name.len() > NAME_MAX => return Err(Errno::NameTooLong.into()),
             _ => self.entries(folder)?.get(name).copied(),
         };
+        if inode.is_none() {
+            self.withheld.note_miss(folder, name);
+        }
         Ok(ResolvedPath { folder, name: name.to_owned(), inode })
     }
 

@@ -35,6 +35,8 @@ pub struct Outcome {
     /// The limits of the simulated machine that it has reached. Each has the names of the tests in that instance,
     /// joined by `", "`, or an empty string if they are unknown.
     pub limits: Vec<(String, MachineLimit)>,
+    /// The hidden or ignored files that it has looked for, and that its pack lacks. Each has names as in `limits`.
+    pub withheld: Vec<(String, String)>,
     /// The number of earlier runs that this one replaces, because they failed only after raftbox had paused a loop.
     pub excused: u64,
     /// The files that it wrote, if the settings ask for them.
@@ -55,6 +57,7 @@ impl Outcome {
     pub fn add(&mut self, other: &Self, test: &str) {
         self.raft.extend(other.raft.iter().map(|(_, judged)| (test.to_owned(), judged.clone())));
         self.limits.extend(other.limits.iter().map(|(_, limit)| (test.to_owned(), *limit)));
+        self.withheld.extend(other.withheld.iter().map(|(_, path)| (test.to_owned(), path.clone())));
         self.time += other.time;
         self.clock_reads += other.clock_reads;
         self.memory = self.memory.rotate_left(1) ^ other.memory;
@@ -66,9 +69,13 @@ impl Outcome {
     /// Returns the last limit that the instance of a test has reached.
     #[must_use]
     pub fn limit_of(&self, test: &str) -> Option<MachineLimit> {
-        let mut limits = self.limits.iter();
-        let reached = limits.rfind(|(tests, _)| tests.is_empty() || tests.split(", ").any(|name| name == test));
-        reached.map(|(_, limit)| *limit)
+        find_for_test(&self.limits, test).copied()
+    }
+
+    /// Returns a withheld file that the instance of a test has looked for.
+    #[must_use]
+    pub fn withheld_from(&self, test: &str) -> Option<&str> {
+        find_for_test(&self.withheld, test).map(String::as_str)
     }
 
     /// Returns a hash of the ending, the time and the output.
@@ -78,4 +85,10 @@ impl Outcome {
         let end = format!("{ending:?} {} {clock_reads}", time.as_nanos());
         Digest(xxhash_rust::xxh3::xxh3_128(&[end.as_bytes(), output].concat()))
     }
+}
+
+/// Returns the last item of an instance that can have run a test.
+fn find_for_test<'a, T>(items: &'a [(String, T)], test: &str) -> Option<&'a T> {
+    let found = items.iter().rfind(|(tests, _)| tests.is_empty() || tests.split(", ").any(|name| name == test));
+    found.map(|(_, item)| item)
 }

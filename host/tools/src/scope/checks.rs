@@ -145,6 +145,11 @@ impl Scope {
         self.add(Topic::Loop, location, Item::counted(0).if_absent(Absence::Notable, why));
     }
 
+    /// Adds the warning that a program did not get a private file or variable.
+    pub fn add_withheld(&mut self, name: &str, why: impl std::fmt::Display) {
+        self.add(Topic::Withheld, name, Item::counted(0).if_absent(Absence::Notable, why));
+    }
+
     /// Adds the items that only a cluster of programs has. `programs` is the checker that has read their output.
     pub fn add_programs(&mut self, plan: &Plan, programs: &Programs) {
         let scenario = &plan.scenario;
@@ -154,6 +159,11 @@ impl Scope {
         self.add_unsent_admin_requests(plan, programs);
         for location in programs.paused_loops() {
             self.add_loop(location, "--set loop_pause=0s");
+        }
+        for path in programs.withheld_files() {
+            let shown = printable(path);
+            let remedy = "if a program needs it, name it in `files`";
+            self.add_withheld(path, format_args!("programs do not see the hidden or ignored {shown}; {remedy}"));
         }
         self.add_actions(scenario, programs);
     }
