@@ -12,6 +12,7 @@ mod kept;
 mod kinds;
 mod lessons;
 mod library;
+mod limits;
 mod links;
 mod measure;
 mod odd_calls;

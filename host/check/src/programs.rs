@@ -473,6 +473,7 @@ impl Programs {
     }
 
     /// Whether a limit of the simulated machine has stopped a program, so that the run must end.
+    #[doc(hidden)]
     #[must_use]
     pub fn is_ended_by_limit(&self) -> bool {
         self.machine_limits.have_ended_run()

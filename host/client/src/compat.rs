@@ -63,7 +63,7 @@ pub struct Quirks {
     pub(crate) failed_cas_hides_standstill: bool,
 
     // Until release 0.1.7.
-    /// A reset or the limit of 1 MiB ends a body without a length, and the client goes on after a reply that is too long.
+    /// A reset or the limit of 1 MiB ends a body without a length, and no reply is too long for the run to go on.
     pub(crate) accepts_cut_replies: bool,
     /// The history does not say that a write counts as failed only by the usual meaning of its status.
     pub(crate) trusts_statuses: bool,

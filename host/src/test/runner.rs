@@ -496,7 +496,7 @@ fn failure_of_test(run: &Run, test: &str, reason: String) -> Failure {
         return Failure::new(test, None, format!("it fails without {path}, which its pack lacks: {reason}"));
     }
     match run.limit_of(test) {
-        Some(limit) => Failure::new(test, None, format!("it needs {limit}")),
+        Some(limit) => Failure::new(test, None, format!("it needs {}", limit.with_advice())),
         // A test has no events, so the number of its clock reads stands in for the event of a failure.
         None => Failure::new(test, Some(run.clock_reads), reason),
     }

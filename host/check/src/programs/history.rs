@@ -314,10 +314,9 @@ fn without_assumed_statuses(
     let means_absent = statuses.iter().all(|status| matches!(status, 404 | 410));
     let key = if means_absent { "missing" } else { "rejected" };
     let why = format!(
-        "this failure rests on the guess that a write with the status {} has no effect. If it can have one, add \
-         `unknown = {statuses:?}` to [client]. If it cannot, add `{key} = {statuses:?}`. With that guess, {}",
-        Vec::from_iter(statuses.iter().map(u16::to_string)).join(" or "),
-        breach.sentence
+        "the history is wrong only if a write with the status {} has no effect, which is a guess. If it can have one, \
+         add `unknown = {statuses:?}` to [client]. If it cannot, add `{key} = {statuses:?}`",
+        Vec::from_iter(statuses.iter().map(u16::to_string)).join(" or ")
     );
     violated.ruling.status = Status::Unknown(why);
     violated.contradiction = None;

@@ -137,8 +137,8 @@ pub(crate) struct Quirks {
     pub(crate) failed_writes_name_no_file: bool,
 
     // Until release 0.1.7.
-    /// Only the limits of memory, file size and children are reported: the first one, when the program next waits. Disks
-    /// can fill the host's memory, and the other limits trap the program.
+    /// Only the limits of memory, file size and children are reported: the first one, when the program next waits.
+    /// Disks can fill the host's memory, and the other limits trap the program.
     pub(crate) fewer_limits: bool,
 
     // Programs that were built for an earlier schedule.

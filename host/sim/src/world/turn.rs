@@ -386,6 +386,7 @@ impl Turn {
     }
 
     /// Records that a program has reached a limit, as a line of its output. No limit applies to this line.
+    #[doc(hidden)]
     pub fn record_limit(&mut self, limit: MachineLimit) {
         let node = self.node();
         let line = HostLine::Limit(limit).to_string();

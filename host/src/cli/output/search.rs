@@ -127,9 +127,14 @@ pub(crate) fn print_end_of_single_run(
         verbose::search::print_limits(printer, summary, &summary.scope(), out)?;
     }
 
-    // Only the search runs a seed twice, so the printed run cannot have shown these failures.
-    for failure in summary.failures.values().flatten().filter(|failure| failure.property == DETERMINISM) {
-        writeln!(out, "{}: {}", failure.property, failure.what)?;
+    // The printed run cannot have shown these: only the search runs a seed twice, and a test's own output does not say
+    // why its failure gives no result.
+    for failure in summary.failures.values().flatten() {
+        if failure.property == DETERMINISM {
+            writeln!(out, "{}: {}", failure.property, failure.what)?;
+        } else if is_test && !failure.is_violation() {
+            writeln!(out, "{} has no result: {}", printable(&failure.property), printable(&failure.what))?;
+        }
     }
 
     if (printer.reports.verbose || is_test)
