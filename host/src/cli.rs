@@ -13,16 +13,16 @@
 //! | `work` | the calls of the library that commands share: runs, searches, shrinking, and files in the cache |
 //! | `output` | the printers: short text, verbose text, JSON and reports. They start no runs |
 //! | `arguments` | the flags of each command, with their help |
-//! | `batch` | the state that the commands of one `raftbox test` share |
+//! | `batch` | the state that the searches of one `raftbox test` share |
 //! | `results` | the values that the printers show. All formats of a result show the same value |
 //! | `exit_code`, `interrupts` | the exit codes, and the handling of Ctrl-C |
-//! | `words`, `script_files` | a command line as a list of words, and the files of a Raft in JavaScript |
+//! | `script_files` | the files of a Raft in JavaScript |
 //! | [`serve`] | the web server of `raftbox serve` |
 //!
 //! For example, `raftbox hunt chaos` takes this path. A *search* runs many seeds of the same code.
 //!
 //! ```text
-//! dispatch::execute              parses the words into arguments::hunt::Args
+//! dispatch::execute              parses the words into a Request
 //!   commands::hunt::run          reads the scenario
 //!     commands::search::run      builds the nodes
 //!       work::seeds::search      runs the library's Search, which returns a Summary
@@ -40,7 +40,6 @@ pub(crate) mod output;
 mod results;
 mod script_files;
 pub mod serve;
-mod words;
 mod work;
 
 pub use crate::environment::Environment;
@@ -48,34 +47,14 @@ pub use interrupts::{Signal, interrupt, signal};
 #[doc(hidden)]
 pub use {crate::environment::Environment as Surroundings, crate::site::page_data, commands::cargo::wrap_rustc};
 
-use crate::Error;
 use arguments::command_line::{Cli, Command};
 use arguments::{cargo, collisions, go, tool_flags};
 use clap::CommandFactory as _;
 use commands::cache;
 use output::deferred::DeferredErrors;
-use output::paint;
+use output::frame;
 use std::ffi::OsString;
 use std::io::{self, Write};
-use words::Words;
-
-/// Prints an error, and returns its exit code.
-fn report_error(error: &Error, err: &mut dyn Write) -> u8 {
-    let text = error.to_string();
-    let messages = match error {
-        // This error has one line for each file that could not be written.
-        Error::File(_) => text.split('\n').collect(),
-        _ => vec![text.as_str()],
-    };
-    for message in messages {
-        drop(writeln!(err, "{0}error{0:#}: {message}", paint::ERROR));
-    }
-
-    match error {
-        Error::Input(_) | Error::Build(_) => exit_code::INVALID_INPUT,
-        _ => exit_code::NO_RESULT,
-    }
-}
 
 /// Returns the definition of each command, from which a test generates the pages in docs/reference/commands.
 #[doc(hidden)]
@@ -116,7 +95,7 @@ pub fn main_with(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> u8 {
-    let words = Words(args.into_iter().skip(1).map(Into::into).collect());
+    let words = Vec::from_iter(args.into_iter().skip(1).map(Into::<OsString>::into));
     interrupts::reset();
     crate::progress::log_builds();
 
@@ -128,5 +107,8 @@ pub fn main_with(
     if let Some(warning) = cache::keep_small(environment) {
         drop(writeln!(err, "warning: {warning}"));
     }
-    result.unwrap_or_else(|error| report_error(&error, err))
+    result.unwrap_or_else(|error| {
+        frame::print_error(&error, err);
+        exit_code::of_error(&error)
+    })
 }

@@ -11,6 +11,7 @@ use raftbox_scenario::kept::Kept;
 use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -52,28 +53,38 @@ impl KeptFile {
 
     /// Reads all files in a folder of kept files and below it, in the order of their paths. The folder need not exist.
     pub(crate) fn read_all(folder: &Path) -> Result<Vec<Self>, Error> {
-        let unreadable = |error: io::Error| wrong(format!("{}: cannot read this folder: {error}", folder.display()));
-        let entries = match fs::read_dir(folder) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-            entries => entries.map_err(unreadable)?,
-        };
+        // A symbolic link that leads nowhere exists, and is an error.
+        if fs::symlink_metadata(folder).is_err_and(|error| error.kind() == io::ErrorKind::NotFound) {
+            return Ok(Vec::new());
+        }
 
         let mut kept_files = Vec::new();
-        for entry in entries {
-            let entry = entry.map_err(unreadable)?;
-            let path = entry.path();
+        Self::read_folder(folder, &mut BTreeSet::new(), &mut kept_files)?;
+        kept_files.sort_by(|one, other| one.path.cmp(&other.path));
+        Ok(kept_files)
+    }
+
+    /// Adds the files below a folder. It follows symbolic links, and reads each real folder once.
+    fn read_folder(folder: &Path, visited: &mut BTreeSet<PathBuf>, kept_files: &mut Vec<Self>) -> Result<(), Error> {
+        if !visited.insert(real_path(folder)) {
+            return Ok(());
+        }
+        let unreadable = |path: &Path, error| wrong(format!("{}: cannot read this: {error}", path.display()));
+        let entries = fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
+        let paths: BTreeSet<PathBuf> = entries.map_err(|error| unreadable(folder, error))?;
+
+        for path in paths {
             // Editors and macOS leave hidden files beside the real ones.
-            if entry.file_name().as_encoded_bytes().starts_with(b".") {
+            if path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b".")) {
                 continue;
             }
-            if entry.file_type().map_err(unreadable)?.is_dir() {
-                kept_files.extend(Self::read_all(&path)?);
+            if fs::metadata(&path).map_err(|error| unreadable(&path, error))?.is_dir() {
+                Self::read_folder(&path, visited, kept_files)?;
             } else if path.extension().is_some_and(|extension| extension == "toml") {
                 kept_files.push(Self::read(&shortest_form(&path))?);
             }
         }
-        kept_files.sort_by(|one, other| one.path.cmp(&other.path));
-        Ok(kept_files)
+        Ok(())
     }
 
     /// Whether it runs this cluster file or this guest.

@@ -97,6 +97,8 @@ mod scheduling;
 #[cfg(feature = "run")]
 mod site;
 #[cfg(feature = "run")]
+mod subject;
+#[cfg(feature = "run")]
 mod test;
 #[cfg(feature = "run")]
 mod test_binary;

@@ -145,7 +145,7 @@ pub(crate) fn write_tests(file: &Path, binaries: &[Binary]) -> Result<u64, Error
 pub(crate) fn read_tests(file: &Path) -> Result<Vec<Binary>, Error> {
     let (Head::Tests { mut binaries, mut machine, files }, parts) = read(file)? else {
         let path = file.display();
-        return Err(wrong(format!("{path}: this pack has a cluster, not tests; run it with `raftbox hunt`")));
+        return Err(wrong(format!("{path}: this pack has a cluster, not tests; run it with `raftbox test`")));
     };
 
     let mut parts = parts.into_iter();

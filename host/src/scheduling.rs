@@ -3,12 +3,14 @@
 //! A seed draws a *schedule*: the order of a program's threads, their delays, and the forced switches between them.
 //! These flags fix parts of it. `--faults` is only for a *lab*, a student's Raft with the tests of a university course.
 
+use crate::environment::spaced;
 use raftbox_course::faults::{FaultSchedule, VARIABLE};
 use raftbox_programs::Settings;
 use raftbox_scenario::schedule::Overrides;
+use serde::{Deserialize, Serialize};
 
 /// The user's flags that change the run of a seed. A command that repeats the run must have them too.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Scheduling {
     /// The parts of the schedule that the user has chosen. The seed draws the others.
     pub(crate) overrides: Overrides,
@@ -26,22 +28,45 @@ impl Scheduling {
 
     /// Formats these choices as flags of the command, each with a leading space.
     pub(crate) fn flags(&self) -> String {
-        let mut flags = String::new();
+        spaced(&self.words())
+    }
+
+    /// Returns the words of those flags.
+    pub(crate) fn words(&self) -> Vec<String> {
+        let mut words = Vec::new();
         for (name, value) in self.overrides.settings() {
-            flags += &format!(" --{} {value}", name.replace('_', "-"));
+            words.extend([format!("--{}", name.replace('_', "-")), value]);
         }
         if let Some(steps) = &self.fault_steps {
-            flags += &steps.flags();
+            words.extend(steps.words());
         }
         if self.is_strict {
-            flags += " --strict-raft";
+            words.push("--strict-raft".into());
         }
-        flags
+        words
+    }
+
+    /// Combines these choices with later ones, which take precedence.
+    pub(crate) fn overridden_by(self, later: Self) -> Self {
+        let overrides = Overrides {
+            look: later.overrides.look.or(self.overrides.look),
+            oversleep: later.overrides.oversleep.or(self.overrides.oversleep),
+            late: later.overrides.late.or(self.overrides.late),
+            loop_pause: later.overrides.loop_pause.or(self.overrides.loop_pause),
+            order: later.overrides.order.or(self.overrides.order),
+            interrupt: later.overrides.interrupt.or(self.overrides.interrupt),
+            vary: later.overrides.vary.or(self.overrides.vary),
+        };
+        Self {
+            overrides,
+            fault_steps: later.fault_steps.or(self.fault_steps),
+            is_strict: later.is_strict || self.is_strict,
+        }
     }
 }
 
 /// Selects steps for `--faults`. With that flag, a seed draws numbered steps, such as crashes, which replace the tests.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum FaultSteps {
     /// All steps that the seed draws.
     All,
@@ -50,17 +75,15 @@ pub(crate) enum FaultSteps {
 }
 
 impl FaultSteps {
-    /// Formats this selection as flags of the command, with a leading space.
-    fn flags(&self) -> String {
-        match self {
-            Self::All => " --faults".into(),
+    /// Returns the words of its flags.
+    fn words(&self) -> Vec<String> {
+        let numbers = match self {
+            Self::All => return vec!["--faults".into()],
             // The flag needs a value, and no step has the number 0.
-            Self::Only(numbers) if numbers.is_empty() => " --faults --steps 0".into(),
-            Self::Only(numbers) => {
-                let numbers: Vec<String> = numbers.iter().map(usize::to_string).collect();
-                format!(" --faults --steps {}", numbers.join(","))
-            }
-        }
+            Self::Only(numbers) if numbers.is_empty() => vec!["0".into()],
+            Self::Only(numbers) => Vec::from_iter(numbers.iter().map(usize::to_string)),
+        };
+        vec!["--faults".into(), "--steps".into(), numbers.join(",")]
     }
 
     /// Draws the steps of a seed, and keeps the selected ones.

@@ -199,7 +199,8 @@ fn fresh_seeds_differ_each_time_and_the_output_has_them() {
     let searches = [0; 3].map(|_| commands(&project.run("test calm --for 1s --seeds 5..7 --fresh-seeds", 0)).concat());
     assert!(searches[0] != searches[1] || searches[1] != searches[2], "{searches:?}");
 
-    let (start, end) = searches[0].strip_prefix("hunt calm --for 1s --seeds ").unwrap().split_once("..").unwrap();
+    let (start, end) = searches[0].strip_prefix("test calm --seeds ").unwrap().split_once("..").unwrap();
+    let end = end.strip_suffix(" --for 1s").unwrap();
     assert_eq!(start.parse::<u64>().unwrap() + 2, end.parse::<u64>().unwrap());
 }
 

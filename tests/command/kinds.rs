@@ -15,7 +15,7 @@ use raftbox_test_support::folder::Folder;
 type Expected = (u8, &'static str);
 
 const NO_SCENARIO: Expected = (2, "run a program with `raftbox test`");
-const NO_CLUSTER: Expected = (2, "`raftbox hunt` take scenarios");
+const NO_CLUSTER: Expected = (2, "`raftbox test` take scenarios");
 const ALONE: Expected = (2, "a test runs alone until it ends");
 /// A test has no run file, so the command that should write it has failed.
 const NO_FILE: Expected = (2, "there is no such file");
@@ -41,7 +41,7 @@ const TABLE: &[(&str, [Expected; 3])] = &[
     ("hunt INPUT --seeds 0..3 --ledger @a.jsonl", of_clusters((1, "a.jsonl:\"seed\":2"), NO_SCENARIO)),
     ("hunt INPUT --seeds 0..3 --history @hunt.edn", [(1, "hunt.edn:"), (1, "hunt.edn:invoke"), NO_SCENARIO]),
     ("hunt INPUT --seeds 0..1 --shrink", of_clusters((1, "# It violates"), NO_SCENARIO)),
-    ("hunt INPUT --pack @cluster.pack", of_clusters((0, "raftbox hunt @cluster.pack"), NO_SCENARIO)),
+    ("hunt INPUT --pack @cluster.pack", of_clusters((0, "raftbox test @cluster.pack"), NO_SCENARIO)),
     ("hunt @cluster.pack --seeds 0..3 --twice", of_clusters((1, "3 of 3 seeds"), NO_FILE)),
     ("cluster INPUT --nodes 2 --for 2s", [NO_CLUSTER, (1, "2 nodes"), NO_SCENARIO]),
     ("shrink @1.run", of_clusters((1, " 1 node"), NO_FILE)),
@@ -62,7 +62,7 @@ const TABLE: &[(&str, [Expected; 3])] = &[
     ("test INPUT --seeds 1 --shrink", [(1, "It violates liveness"), (2, "--shrink <TOML>"), (1, "--interrupt none")]),
     (
         "test INPUT --pack @test.pack",
-        [(0, "raftbox hunt @test.pack"), (0, "raftbox hunt @test.pack"), (0, "raftbox test @test.pack")],
+        [(0, "raftbox test @test.pack"), (0, "raftbox test @test.pack"), (0, "raftbox test @test.pack")],
     ),
     ("test @test.pack --seeds 0..3", [(1, "3 of 3 seeds"), (1, "3 of 3 seeds"), (1, "3 of 3 seeds")]),
     ("test INPUT --for 1s", [(1, "100 of 100 seeds"), (1, "20 of 20 seeds"), ALONE]),

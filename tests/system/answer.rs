@@ -41,7 +41,7 @@ fn a_bug_in_a_guest_needs_no_argument_from_the_search_to_the_picture() {
     let found = run_in(guest, "test --seeds 0..5", 1);
     assert_has(
         &found,
-        &["raftbox hunt deep --guest . --seeds 0..5", "testing the guest mine", "raftbox show", "> 318 |"],
+        &["raftbox test deep --seeds 0..5 --guest .", "testing the guest mine", "raftbox show", "> 318 |"],
     );
     assert!(!found.contains(warning) && !found.contains("chaos"), "{found}");
     assert_has(&run_in(guest, "replay", 1), &["✗ commit-rule by event"]);
@@ -71,7 +71,7 @@ fn the_only_cluster_file_is_tested_with_the_flags_of_its_command() {
     // This folder has the cluster file `servers.toml`, whose servers panic with "planted".
     let files = Folder::new();
     let folder = &files.path("");
-    assert_has(&run_in(folder, "test --nodes 1", 1), &["raftbox cluster servers.toml --seeds 0..20 --nodes 1"]);
+    assert_has(&run_in(folder, "test --nodes 1", 1), &["raftbox test servers.toml --seeds 0..20 --nodes 1"]);
     assert_has(&run_in(folder, "replay --out a.run", 1), &["--nodes 1", "planted", "a.run"]);
     assert_has(&run_in(folder, "show", 0), &["<svg", "planted"]);
     assert!(!run_in(folder, "show --no-open", 0).contains("<svg"));

@@ -5,6 +5,9 @@
 //! | file | contents |
 //! |---|---|
 //! | `command_line` | the list of all commands |
+//! | `request` | the parsed form of each command that runs seeds |
+//! | `file_words`, `subject_flags` | find the files of `test` and `replay`, and parse the flags that fit them |
+//! | `module` | the flags for a WebAssembly module |
 //! | `help_texts`, `values` | help that several commands have, and parsers of values such as `0..100` |
 //! | `collisions` | refuses two flags that would write the same file |
 //! | `run_options` | change a scenario: `--nodes`, `--set`, `--guest` |
@@ -32,6 +35,7 @@ pub(crate) mod diff;
 pub(crate) mod edits;
 pub(crate) mod event_filter;
 pub(crate) mod execution;
+pub(crate) mod file_words;
 pub(crate) mod go;
 pub(crate) mod help;
 pub(crate) mod help_texts;
@@ -42,11 +46,13 @@ pub(crate) mod lesson;
 pub(crate) mod lint;
 pub(crate) mod measuring;
 pub(crate) mod merge;
+pub(crate) mod module;
 pub(crate) mod new;
 pub(crate) mod output_options;
 pub(crate) mod program_options;
 pub(crate) mod replay;
 pub(crate) mod reports;
+pub(crate) mod request;
 pub(crate) mod run;
 pub(crate) mod run_files;
 pub(crate) mod run_options;
@@ -56,6 +62,7 @@ pub(crate) mod serve;
 pub(crate) mod show;
 pub(crate) mod shrink;
 pub(crate) mod site;
+pub(crate) mod subject_flags;
 pub(crate) mod submissions;
 pub(crate) mod test;
 pub(crate) mod tool_flags;

@@ -1,57 +1,63 @@
-//! A *batch*: the commands that one `raftbox test` runs, and the state that they share.
+//! A *batch*: the searches that one `raftbox test` runs, and the results that they share.
 //!
-//! `raftbox test` first runs the kept files, and then the searches. Any other command is a batch of its own.
-//!
-//! A *kept file* is a regression test from `raftbox keep`. A *search* runs many seeds. All these commands write one
-//! JUnit report, in which each search is a test suite.
+//! A *search* runs many seeds, and any other command is a batch of its own. All searches of a batch write one JUnit
+//! report, in which each is a test suite, and one file of the lines that ran. A *kept file* is a regression test from
+//! `raftbox keep`.
 
 use super::results::last_failure::LastFailure;
 use crate::kept::KeptFile;
 use crate::test::KeptTest;
 use quick_junit::TestSuite;
+use raftbox_debug::cover::Coverage;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 #[derive(Debug, Default)]
 struct Results {
-    command_count: usize,
+    search_count: usize,
     suites: Vec<TestSuite>,
-    last_failure: Option<LastFailure>,
+    failures: Vec<LastFailure>,
 }
 
-/// One command's access to its batch.
+/// One search's access to its batch.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Batch {
     results: Arc<Mutex<Results>>,
-    /// The number of JUnit suites that the earlier commands have.
+    coverage: Arc<Mutex<Coverage>>,
+    pub(crate) has_several_searches: bool,
+    /// The number of JUnit suites that the earlier searches have.
     earlier_suites: usize,
-    /// The kept file that the command runs.
+    /// The kept file that the search runs.
     pub(crate) kept_file: Option<String>,
     /// The test whose failure that file keeps.
     pub(crate) kept_test: Option<KeptTest>,
 }
 
 impl Batch {
+    pub(crate) fn of_searches(count: usize) -> Self {
+        Self { has_several_searches: count > 1, ..Self::default() }
+    }
+
     fn results(&self) -> MutexGuard<'_, Results> {
         self.results.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the access for a further command.
-    pub(crate) fn next_command(&self, kept_file: Option<&KeptFile>) -> Self {
+    /// Returns the access for a further search.
+    pub(crate) fn next_search(&self, kept_file: Option<&KeptFile>) -> Self {
         let mut results = self.results();
-        results.command_count += 1;
+        results.search_count += 1;
         Self {
-            results: Arc::clone(&self.results),
             earlier_suites: results.suites.len(),
             kept_file: kept_file.map(|file| file.path.to_string_lossy().into_owned()),
             kept_test: kept_file.map(|file| KeptTest::of(&file.kept)),
+            ..self.clone()
         }
     }
 
     pub(crate) fn has_begun(&self) -> bool {
-        self.results().command_count > 0
+        self.results().search_count > 0
     }
 
-    /// Replaces the JUnit suites of this command, and returns those of all commands.
+    /// Replaces the JUnit suites of this search, and returns those of all searches.
     pub(crate) fn set_suites(&self, suites: Vec<TestSuite>) -> Vec<TestSuite> {
         let mut results = self.results();
         results.suites.truncate(self.earlier_suites);
@@ -59,12 +65,24 @@ impl Batch {
         results.suites.clone()
     }
 
-    pub(crate) fn set_last_failure(&self, failure: &LastFailure) {
-        self.results().last_failure = Some(failure.clone());
+    /// Adds a JUnit suite, and returns those of all searches.
+    pub(crate) fn add_suite(&self, suite: TestSuite) -> Vec<TestSuite> {
+        let mut results = self.results();
+        results.suites.push(suite);
+        results.suites.clone()
     }
 
-    /// Returns the last failure of these commands. The one in the cache can be from an earlier day.
-    pub(crate) fn last_failure(&self) -> Option<LastFailure> {
-        self.results().last_failure.clone()
+    /// Returns the sum of the lines that have run in all searches.
+    pub(crate) fn coverage(&self) -> MutexGuard<'_, Coverage> {
+        self.coverage.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn add_failure(&self, failure: &LastFailure) {
+        self.results().failures.push(failure.clone());
+    }
+
+    /// Returns the failure of each search that has one, in their order.
+    pub(crate) fn failures(&self) -> Vec<LastFailure> {
+        self.results().failures.clone()
     }
 }

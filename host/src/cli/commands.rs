@@ -7,8 +7,8 @@
 //! |---|---|
 //! | `search` | the search of a cluster, for `hunt` and `cluster` |
 //! | `session` | the loop over test programs, for `go`, `cargo` and `test_program` |
-//! | `repeat` | runs the command of the last failure again, for `replay` and `shrink` |
-//! | `nested` | lets a command run another command line |
+//! | `repeat` | runs the last failure again, for `replay` and `shrink` |
+//! | `execute` | runs a request with the command of its subject |
 
 pub(crate) mod cache;
 pub(crate) mod cargo;
@@ -19,6 +19,7 @@ pub(crate) mod conformance;
 pub(crate) mod debug;
 pub(crate) mod diff;
 pub(crate) mod edits;
+pub(crate) mod execute;
 pub(crate) mod go;
 pub(crate) mod help;
 pub(crate) mod hunt;
@@ -27,7 +28,6 @@ pub(crate) mod keep;
 pub(crate) mod lesson;
 pub(crate) mod lint;
 pub(crate) mod merge;
-pub(crate) mod nested;
 pub(crate) mod new;
 pub(crate) mod repeat;
 pub(crate) mod replay;

@@ -1,6 +1,7 @@
 //! The exit codes of the command. `EXIT_CODES` in `arguments/help_texts.rs` explains them to the user.
 
 use super::interrupts::{self, Signal};
+use crate::Error;
 use raftbox_tools::search::Conclusion;
 
 pub(crate) const SUCCESS: u8 = 0;
@@ -18,5 +19,13 @@ pub(crate) fn of_conclusion(conclusion: Conclusion) -> u8 {
         Conclusion::NoResult => NO_RESULT,
         Conclusion::Interrupted => interrupts::received().map_or(NO_RESULT, Signal::code),
         Conclusion::Pass => SUCCESS,
+    }
+}
+
+/// Returns the exit code of a command that an error has ended.
+pub(crate) fn of_error(error: &Error) -> u8 {
+    match error {
+        Error::Input(_) | Error::Build(_) => INVALID_INPUT,
+        _ => NO_RESULT,
     }
 }

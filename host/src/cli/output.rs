@@ -15,6 +15,7 @@
 //! | `shrunk_run`, `shrunk_test`, `lanes`, `course` | a shrunk failure of a cluster, of a test, and of a lab |
 //! | `difference`, `replay`, `opened_link` | comparisons of runs |
 //! | `junit`, `annotation` | reports for CI |
+//! | `totals` | the last line of a `test` with several files |
 //! | `measure`, `cover` | measurements, and the lines that ran |
 //! | `waiting`, `cost` | progress |
 //! | `calm_run`, `homework`, `glossary`, `test_run` | the results of `init`, `lesson --check`, `help` and a test |
@@ -65,6 +66,7 @@ pub(crate) mod site;
 pub(crate) mod source_files;
 pub(crate) mod state;
 pub(crate) mod test_run;
+pub(crate) mod totals;
 pub(crate) mod verbose;
 pub(crate) mod waiting;
 pub(crate) mod workshop;

@@ -6,15 +6,17 @@
 use crate::environment::quoted;
 use crate::kept::KeptFile;
 use crate::scheduling::Scheduling;
+use crate::subject::Subject;
 use crate::tool::Tool;
 use raftbox_event::units::{Size, Span};
 use raftbox_scenario::Pace;
 use raftbox_tools::scope::KeptGoal;
 use raftbox_tools::search::About;
+use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
 /// The changes of a scenario. Each has a flag of the command.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Changes {
     pub(crate) nodes: Option<u32>,
     pub(crate) profile: Option<String>,
@@ -31,6 +33,7 @@ pub(crate) struct Changes {
     pub(crate) scheduling: Scheduling,
     /// The further changes of a kept file. If this is set, the fields above combine that file's keys with the user's
     /// flags.
+    #[serde(skip)]
     pub(crate) kept: Option<Box<KeptChanges>>,
 }
 
@@ -45,21 +48,58 @@ pub(crate) struct KeptChanges {
 impl Changes {
     /// Describes a search of a scenario with these changes, as far as the command line shows it.
     pub(crate) fn about(&self, tool: Tool, name: &str) -> About {
-        // The command that repeats a seed has two parts, and the seed goes between them.
-        let word = quoted(name);
-        let flags = self.flags();
-        let before =
-            if tool == Tool::Cluster { format!("cluster {word} --seeds") } else { format!("run {word} --seed") };
-        let command = Some([format!("raftbox {before} "), flags.clone()]);
-
         About {
             tool: tool.name().to_owned(),
             name: name.to_owned(),
             // The number of nodes is unknown until the scenario is read.
             scenario: (name.to_owned(), 0),
-            command,
-            flags,
+            command: Some(self.command_around_seed(&self.subject_to_repeat(tool, name))),
+            flags: self.flags(),
             ..About::default()
+        }
+    }
+
+    /// Returns the subject of the command that repeats a seed of a search.
+    pub(crate) fn subject_to_repeat(&self, tool: Tool, name: &str) -> Subject {
+        // `run` repeats a seed of a scenario, but has no flags for a schedule.
+        if tool == Tool::Cluster || !self.scheduling.words().is_empty() {
+            Subject::Cluster(name.to_owned())
+        } else {
+            Subject::Scenario(name.to_owned())
+        }
+    }
+
+    /// Returns the command that runs one seed with these changes: the texts before and after the seed.
+    pub(crate) fn command_around_seed(&self, subject: &Subject) -> [String; 2] {
+        let [before, after] = subject.command();
+        let start = match subject {
+            Subject::Scenario(name) => format!("raftbox run {} --seed ", quoted(name)),
+            _ => format!("raftbox {before} --seeds "),
+        };
+        [start, self.flags() + &after]
+    }
+
+    /// Returns the changes that the user's flags make, without those of a kept file.
+    pub(crate) fn of_flags(self) -> Self {
+        match self.kept {
+            Some(kept) => kept.flags,
+            None => self,
+        }
+    }
+
+    /// Combines these changes with later ones, which take precedence.
+    pub(crate) fn overridden_by(self, later: Self) -> Self {
+        Self {
+            nodes: later.nodes.or(self.nodes),
+            profile: later.profile.or(self.profile),
+            duration: later.duration.or(self.duration),
+            set: [self.set, later.set].concat(),
+            without: [self.without, later.without].concat(),
+            guest: later.guest.or(self.guest),
+            old: later.old.or(self.old),
+            arena: later.arena.or(self.arena),
+            scheduling: self.scheduling.overridden_by(later.scheduling),
+            kept: later.kept.or(self.kept),
         }
     }
 
@@ -100,20 +140,20 @@ impl KeptFile {
 
         let mut set = Vec::from_iter(kept.set.clone());
         set.extend(kept.pace.map(|pace| (Pace::KEY.to_owned(), pace.to_string())));
-        set.extend(flags.set.iter().cloned());
 
         let module = |path: &Option<String>| path.as_deref().map(|path| self.resolve(path));
-        Changes {
-            nodes: flags.nodes.or(kept.nodes),
-            profile: flags.profile.clone().or(kept.profile.clone()),
-            duration: flags.duration.or(kept.duration),
+        let of_file = Changes {
+            nodes: kept.nodes,
+            profile: kept.profile.clone(),
+            duration: kept.duration,
             set,
-            without: [kept.without.as_slice(), &flags.without].concat(),
-            guest: flags.guest.clone().or(module(&kept.guest)),
-            old: flags.old.clone().or(module(&kept.old)),
-            arena: flags.arena.or(kept.arena),
-            scheduling: flags.scheduling.clone(),
+            without: kept.without.clone(),
+            guest: module(&kept.guest),
+            old: module(&kept.old),
+            arena: kept.arena,
+            scheduling: Scheduling::default(),
             kept: Some(Box::new(KeptChanges { goal, flags: flags.clone() })),
-        }
+        };
+        of_file.overridden_by(flags.clone())
     }
 }

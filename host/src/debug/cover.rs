@@ -130,9 +130,14 @@ impl CountedCluster {
     /// Returns the lines of all runs so far.
     pub(crate) fn coverage(&self) -> Coverage {
         let mut coverage = Coverage::default();
-        for counter in &self.counters {
-            counter.add_to(&mut coverage);
-        }
+        self.add_to(&mut coverage);
         coverage
+    }
+
+    /// Adds the lines that have run to those of other searches.
+    pub(crate) fn add_to(&self, sum: &mut Coverage) {
+        for counter in &self.counters {
+            counter.add_to(sum);
+        }
     }
 }

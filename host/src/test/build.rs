@@ -73,7 +73,7 @@ fn read_wasi_command(file: &Path, root: &Path) -> Result<Binary, Error> {
     let path = file.to_string_lossy().into_owned();
     let module = files::read(file, WASI_COMMAND_DESCRIPTION)?;
     if !module.starts_with(WASM_MAGIC) {
-        let advice = "`raftbox hunt` runs scenarios and cluster files, and `raftbox replay` runs saved runs";
+        let advice = "`raftbox replay` runs saved runs";
         return Err(wrong(format!("{path}: this is not a WebAssembly module; {advice}")));
     }
 

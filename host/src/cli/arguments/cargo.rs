@@ -5,6 +5,11 @@
 
 use super::help_texts::EXIT_CODES;
 use super::program_options::{Options, ShrinkFlags};
+use super::request::Request;
+use super::tool_flags;
+use crate::Error;
+use crate::subject::{Subject, join_tool_words};
+use std::io::Write;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -43,4 +48,22 @@ pub(crate) struct Test {
     pub(crate) options: Options,
     #[command(flatten)]
     pub(crate) shrink: ShrinkFlags,
+}
+
+impl Test {
+    /// Returns the request for the tests of some words for cargo. `more_words` add to those.
+    pub(crate) fn into_request(self, words: &[String], more_words: &[String]) -> Request {
+        let mut request = self.options.into_request(Subject::Cargo(join_tool_words(words, more_words)));
+        request.outputs.shrink = self.shrink;
+        request.outputs.no_run = self.no_run;
+        request
+    }
+}
+
+/// Parses the words after `cargo`. Returns `None` after it has printed the help.
+pub(crate) fn parse(args: &Args, out: &mut dyn Write) -> Result<Option<Request>, Error> {
+    let Some((test, cargo_words)) = tool_flags::parse::<Test>(&args.words, out)? else { return Ok(None) };
+    let mut request = test.into_request(&[], &cargo_words);
+    request.execution.reports.verbose |= args.verbose;
+    Ok(Some(request))
 }

@@ -3,12 +3,12 @@
 //! `clap` turns the doc comments of the fields into the text of `--help`.
 //!
 //! A *guest* is a Raft node written for raftbox, unlike the ordinary servers of a cluster. A *pack* is a file with
-//! built servers. A `Recipe` describes a cluster before its build.
+//! built servers.
 
 use super::help_texts::{EXIT_CODES, SAVED_RUN};
+use super::request::Request;
 use super::search_flags::SearchFlags;
-use crate::Error;
-use crate::cluster::Recipe;
+use crate::subject::Subject;
 use clap::{Arg, ValueHint};
 use std::path::PathBuf;
 
@@ -41,23 +41,36 @@ A file has the keys of a scenario, and says what the nodes run:
   crash = { every = \"8s\", lasts = [\"0s\", \"2s\"] }";
 
 #[derive(clap::Args, Debug)]
-#[command(after_help = format!("{SAVED_RUN}\n\n{EXAMPLES}\n\n{EXIT_CODES}"), mut_args = hide_guest_flag)]
+#[command(after_help = format!("{SAVED_RUN}\n\n{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(crate) struct Args {
     /// File that describes the cluster, or its pack
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
-    pub(crate) file: PathBuf,
+    file: PathBuf,
     #[command(flatten)]
-    pub(crate) flags: SearchFlags,
+    flags: Flags,
+}
+
+#[derive(clap::Args, Debug)]
+#[command(mut_args = hide_guest_flag)]
+pub(crate) struct Flags {
+    #[command(flatten)]
+    search: SearchFlags,
     /// Write the first failing run to this file, with as few faults and nodes as possible
     #[arg(long, value_name = "TOML", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    pub(crate) shrink: Option<PathBuf>,
+    shrink: Option<PathBuf>,
 }
 
 impl Args {
-    /// Reads the cluster file, and applies the flags.
-    pub(crate) fn recipe(&self) -> Result<Recipe, Error> {
-        let is_file = true;
-        Recipe::read(&self.file.to_string_lossy(), is_file, &self.flags.changes())
+    pub(crate) fn into_request(self) -> Request {
+        self.flags.into_request(Subject::Cluster(self.file.to_string_lossy().into_owned()))
+    }
+}
+
+impl Flags {
+    pub(crate) fn into_request(self, subject: Subject) -> Request {
+        let mut request = self.search.into_request(subject);
+        request.outputs.shrunk_cluster = self.shrink;
+        request
     }
 }
 

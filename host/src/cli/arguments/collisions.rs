@@ -4,8 +4,10 @@
 //! flag needs no line here.
 
 use super::bug_report;
+use crate::Error;
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Command, Parser};
+use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -16,12 +18,24 @@ const HEADING: &str = "Files to write";
 
 /// Parses a command line, and checks its outputs.
 pub(crate) fn parse<T: Parser>(args: impl IntoIterator<Item = impl Into<OsString> + Clone>) -> Result<T, clap::Error> {
-    let mut command = T::command();
+    T::from_arg_matches(&matches(T::command(), args)?)
+}
+
+/// Does the same for a command that is put together at run time.
+pub(super) fn matches(
+    mut command: Command,
+    args: impl IntoIterator<Item = impl Into<OsString> + Clone>,
+) -> Result<ArgMatches, clap::Error> {
     let matches = command.try_get_matches_from_mut(args)?;
     match collision(&command, &matches) {
         Some(message) => Err(clap::Error::raw(ErrorKind::ArgumentConflict, message + "\n")),
-        None => T::from_arg_matches(&matches),
+        None => Ok(matches),
     }
+}
+
+/// Converts an error of the parser.
+pub(super) fn refusal(error: &clap::Error) -> Error {
+    wrong(error.to_string().trim_start_matches("error: ").trim())
 }
 
 /// Returns the message for the first file that two flags would write.

@@ -7,9 +7,10 @@
 use super::execution::Jobs;
 use super::help_texts::{EXIT_CODES, VERBOSE};
 use super::output_options::Format;
-use super::run::run_command;
+use super::request::Runs;
 use super::run_options::RunOptions;
 use super::values::{parse_quantity, parse_range};
+use crate::subject::Subject;
 use clap::ValueHint;
 use raftbox_event::units::Size;
 use raftbox_tools::conformance::Case;
@@ -61,9 +62,9 @@ impl Args {
         self.guest.as_ref().or(self.flag.as_ref())
     }
 
-    /// Returns the command that runs a case again.
-    pub(crate) fn repeat_command(&self, case: &Case) -> String {
+    /// Returns the run that repeats a case.
+    pub(crate) fn runs_to_repeat(&self, case: &Case) -> Runs {
         let options = RunOptions { guest: self.guest().cloned(), arena: self.arena, ..RunOptions::default() };
-        run_command(&case.name, case.seed, &options.changes())
+        Runs { subject: Subject::Scenario(case.name.clone()), seeds: None, changes: options.changes() }.only(case.seed)
     }
 }

@@ -11,7 +11,7 @@ use raftbox_tools::hunt::cores;
 use std::path::PathBuf;
 
 /// The options of a command that runs many seeds.
-#[derive(clap::Args, Clone, Debug)]
+#[derive(clap::Args, Clone, Debug, Default)]
 pub(crate) struct Execution {
     #[command(flatten)]
     pub(crate) jobs: Jobs,
@@ -45,7 +45,7 @@ pub(crate) struct Execution {
     pub(crate) pack: Option<PathBuf>,
 }
 
-#[derive(clap::Args, Clone, Debug)]
+#[derive(clap::Args, Clone, Debug, Default)]
 pub(crate) struct Jobs {
     /// Number of threads, 1 to 1024 [default: the number of cores]
     #[arg(long, value_name = "N", value_parser = parse_jobs, help_heading = "Execution")]

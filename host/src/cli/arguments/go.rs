@@ -9,10 +9,12 @@
 use super::course::Course;
 use super::help_texts::EXIT_CODES;
 use super::program_options::{Options, ShrinkFlags};
+use super::request::Request;
+use super::tool_flags;
 use crate::Error;
-use raftbox_toolchain::go::flags::Flags;
-use raftbox_toolchain::go::{SCHEDULE, default_flags};
-use raftbox_tools::error::wrong;
+use crate::subject::{GoTests, Subject, join_tool_words};
+use raftbox_toolchain::go::SCHEDULE;
+use std::io::Write;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -64,13 +66,28 @@ pub(crate) struct Test {
 }
 
 impl Test {
-    /// Returns the flags of the build and of the tests. `go_words` are the words that are no flags of raftbox.
-    pub(crate) fn go_flags(&self, go_words: Vec<String>) -> Result<Flags, Error> {
-        let default_words = default_flags().map_err(|failure| wrong(failure.to_string()))?;
-        let mut flags = Flags::split(&[default_words, go_words].concat()).map_err(wrong)?;
-        flags.is_unwatched = self.course.no_watch;
-        flags.schedule = Some(self.schedule);
-        flags.tap = if self.no_tap { Some(false) } else { None };
-        Ok(flags)
+    /// Returns the request for some tests. The flags add to those that they have, and so do the words for Go.
+    pub(crate) fn into_request(self, tests: GoTests, go_words: &[String]) -> Request {
+        let tests = GoTests {
+            words: join_tool_words(&tests.words, go_words),
+            schedule: if self.schedule == SCHEDULE { tests.schedule } else { self.schedule },
+            no_tap: tests.no_tap || self.no_tap,
+            no_watch: tests.no_watch || self.course.no_watch,
+        };
+
+        let mut request = self.options.into_request(Subject::Go(tests));
+        request.runs.changes.scheduling.fault_steps = self.course.fault_steps();
+        request.outputs.shrink = self.shrink;
+        request.outputs.paths.html = self.course.html;
+        request.outputs.bug_report = self.course.bug_report;
+        request
     }
+}
+
+/// Parses the words after `go`. Returns `None` after it has printed the help.
+pub(crate) fn parse(args: &Args, out: &mut dyn Write) -> Result<Option<Request>, Error> {
+    let Some((test, go_words)) = tool_flags::parse::<Test>(&args.words, out)? else { return Ok(None) };
+    let mut request = test.into_request(GoTests::new(Vec::new()), &go_words);
+    request.execution.reports.verbose |= args.verbose;
+    Ok(Some(request))
 }

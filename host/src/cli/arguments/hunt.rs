@@ -6,7 +6,9 @@
 //! of each seed.
 
 use super::help_texts::{EXIT_CODES, SAVED_RUN};
+use super::request::Request;
 use super::search_flags::SearchFlags;
+use crate::subject::Subject;
 use clap::Arg;
 
 const EXAMPLES: &str = "\
@@ -42,13 +44,32 @@ machines.";
 pub(crate) struct Args {
     /// Built-in scenario (see `raftbox scenarios`), path of a .toml file, or a pack
     #[arg(default_value = "chaos")]
-    pub(crate) scenario: String,
-
+    scenario: String,
     #[command(flatten)]
-    pub(crate) flags: SearchFlags,
+    flags: Flags,
+}
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct Flags {
+    #[command(flatten)]
+    search: SearchFlags,
     /// Shrink one run for each kind of failure, and print the results
     #[arg(long, help_heading = "Output")]
-    pub(crate) shrink: bool,
+    shrink: bool,
+}
+
+impl Args {
+    pub(crate) fn into_request(self) -> Request {
+        self.flags.into_request(Subject::Scenario(self.scenario))
+    }
+}
+
+impl Flags {
+    pub(crate) fn into_request(self, subject: Subject) -> Request {
+        let mut request = self.search.into_request(subject);
+        request.outputs.shrink.shrink = self.shrink;
+        request
+    }
 }
 
 fn with_default_seeds(flag: Arg) -> Arg {

@@ -6,7 +6,7 @@ use raftbox_tools::search::shard;
 use std::path::PathBuf;
 
 /// The flags that ask for measurements.
-#[derive(clap::Args, Clone, Debug)]
+#[derive(clap::Args, Clone, Debug, Default)]
 pub(crate) struct Measuring {
     /// Print a table of outages, latencies, elections and messages. The plot and the printed commands are about one
     /// quantity: leaderless (the default), write-gap, latency, latency-p99, elections, terms, messages or recovery

@@ -51,7 +51,7 @@ impl OutputOptions {
     }
 }
 
-#[derive(clap::Args, Clone, Copy, Debug)]
+#[derive(clap::Args, Clone, Copy, Debug, Default)]
 pub(crate) struct Format {
     /// Output format: text for people, or JSON for scripts
     #[arg(long, value_enum, default_value_t = FormatName::Text, value_name = "FORMAT", help_heading = "Output")]
@@ -68,8 +68,9 @@ impl Format {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum FormatName {
+    #[default]
     Text,
     Json,
 }

@@ -4,8 +4,9 @@
 //! clock. A flag can fix each part.
 
 use super::execution::Execution;
+use super::request::{Request, Runs};
 use super::values::{parse_quantity, parse_range};
-use crate::cli::batch::Batch;
+use crate::subject::Subject;
 use crate::test::Scheduling;
 use clap::{ValueEnum, ValueHint};
 use raftbox_event::units::Span;
@@ -66,29 +67,18 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    /// Makes the command a part of a *batch*: the commands of one `raftbox test`, which share their reports.
-    pub(crate) fn join(&mut self, batch: &Batch) {
-        self.execution.reports.batch = batch.clone();
-    }
-
-    /// Whether the output is text for people.
-    pub(crate) fn is_text(&self) -> bool {
-        self.execution.reports.is_text()
-    }
-
-    /// Returns the seeds to run.
-    pub(crate) fn seed_range(&self) -> Range<u64> {
-        self.seeds.clone().unwrap_or(0..1)
-    }
-
-    /// Returns the seed, if there is only one.
-    pub(crate) fn single_seed(&self) -> Option<u64> {
-        let Range { start, end } = self.seed_range();
-        if end - start == 1 { Some(start) } else { None }
+    /// Returns the request that has only these flags.
+    pub(crate) fn into_request(self, subject: Subject) -> Request {
+        let mut request = Request::new(Runs::new(subject));
+        request.runs.changes.scheduling = self.scheduling();
+        request.runs.seeds = self.seeds;
+        request.execution = self.execution;
+        request.outputs.save_files = self.save_files;
+        request
     }
 
     /// Returns the parts of the schedule that the user has chosen.
-    pub(crate) fn scheduling(&self) -> Scheduling {
+    fn scheduling(&self) -> Scheduling {
         let order = self.order.map(|order| match order {
             GoroutineOrder::Queue => Order::Queue,
             GoroutineOrder::Shuffled => Order::Shuffled,
@@ -109,7 +99,7 @@ impl Options {
     }
 }
 
-#[derive(clap::Args, Debug)]
+#[derive(clap::Args, Clone, Debug, Default)]
 pub(crate) struct ShrinkFlags {
     /// Reduce the first failure to the fewest interruptions, and print the steps around them
     #[arg(long, help_heading = "Output")]

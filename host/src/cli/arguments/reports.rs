@@ -10,14 +10,15 @@ use clap::ValueHint;
 use std::path::PathBuf;
 
 /// The value of `--junit-by`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum JunitForm {
+    #[default]
     Property,
     Cause,
 }
 
 /// The options for the reports of a search.
-#[derive(clap::Args, Clone, Debug)]
+#[derive(clap::Args, Clone, Debug, Default)]
 pub(crate) struct ReportOptions {
     #[arg(long, short, help = VERBOSE, help_heading = "Output")]
     pub(crate) verbose: bool,

@@ -5,11 +5,15 @@
 
 use super::bug_report;
 use super::output_options::OutputOptions;
+use super::request::{Outputs, Request, Runs};
 use super::run_files::{self, Sharing};
 use super::run_options::RunOptions;
 use super::values::parse_range;
+use crate::Error;
 use crate::cluster::{Built, Changes};
-use crate::environment::quoted;
+use crate::subject::Subject;
+use raftbox_tools::error::wrong;
+use std::ops::Range;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -76,35 +80,87 @@ pub(crate) struct Args {
 }
 
 /// The value of `--seed` in `run`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Seeds {
     One(u64),
-    /// A range, which `hunt` runs.
-    Many,
+    /// A range, which starts a search.
+    Many(Range<u64>),
 }
 
 fn parse_seeds(text: &str) -> Result<Seeds, String> {
     if text.contains("..") {
-        // `hunt` parses the range again, so this only checks it.
-        parse_range(text)?;
-        return Ok(Seeds::Many);
+        return parse_range(text).map(Seeds::Many);
     }
     text.parse().map(Seeds::One).map_err(|_| format!("expected a whole number from 0 to {}", u64::MAX))
 }
 
-/// Returns the command that reproduces a run with this seed.
-pub(crate) fn reproduce_command(args: &Args, built: &Built, seed: u64) -> String {
-    match &args.link {
-        // `--guest` is the only flag of `RunOptions` that can accompany `--link`.
-        Some(link) => {
-            let current = if args.current { " --current" } else { "" };
-            format!("raftbox run --link {}{current}{}", quoted(link), args.run_options.changes().flags())
+impl Args {
+    /// Returns the runs that these arguments choose.
+    pub(crate) fn runs(&self) -> Runs {
+        let subject = match &self.link {
+            Some(text) => Subject::Link { text: text.clone(), is_current: self.current },
+            None => Subject::Scenario(self.scenario.clone()),
+        };
+        let runs = Runs { subject, seeds: None, changes: self.run_options.changes() };
+        match &self.seed {
+            Some(Seeds::One(seed)) => runs.only(*seed),
+            Some(Seeds::Many(seeds)) => Runs { seeds: Some(seeds.clone()), ..runs },
+            None => runs,
         }
-        None => run_command(&args.scenario, seed, &built.changes_to_repeat()),
+    }
+
+    /// Returns the arguments that repeat a run. These flags override those of that run.
+    pub(crate) fn repeating(mut self, runs: &Runs) -> Result<Self, Error> {
+        let changes = self.run_options.changes();
+        if let Subject::Link { text, is_current } = &runs.subject {
+            // `--guest` is the only flag of `RunOptions` that can accompany `--link`.
+            let is_changed = !Changes { guest: None, ..changes.clone() }.flags().is_empty();
+            if self.seed.is_some() || is_changed {
+                return Err(wrong("the last failure is the run of a link, so no flag can change its seed or its plan"));
+            }
+            self.link = Some(text.clone());
+            self.current = *is_current;
+        } else {
+            self.scenario = runs.subject.name();
+        }
+
+        self.seed = self.seed.or(runs.chosen_seed().map(Seeds::One));
+        self.run_options = RunOptions::of(runs.changes.clone().overridden_by(changes));
+        Ok(self)
+    }
+
+    /// Returns the search that a range of seeds stands for.
+    pub(crate) fn into_search(self) -> Result<Request, Error> {
+        if self.causes_only || self.plan_only {
+            return Err(wrong("--causes-only and --plan-only need a single seed, for example --seed 17"));
+        }
+
+        let mut request = Request::new(self.runs());
+        request.execution.reports.verbose = self.output.verbose;
+        request.execution.reports.format = self.output.format;
+        request.outputs = Outputs {
+            paths: self.paths,
+            bug_report: self.bug_report,
+            questions: self.questions,
+            sharing: self.sharing,
+            events: self.output.events,
+            filter: self.output.filter,
+            quiet: self.output.quiet,
+            ..request.outputs
+        };
+        Ok(request)
+    }
+
+    /// Returns the run that repeats a seed of the cluster that these arguments have built.
+    pub(crate) fn runs_to_repeat(&self, built: &Built, seed: u64) -> Runs {
+        match self.link {
+            Some(_) => self.runs(),
+            None => Runs { changes: built.changes_to_repeat().of_flags(), ..self.runs().only(seed) },
+        }
     }
 }
 
-/// Returns the command that runs a seed of a scenario.
-pub(crate) fn run_command(scenario: &str, seed: u64, changes: &Changes) -> String {
-    format!("raftbox run {} --seed {seed}{}", quoted(scenario), changes.flags())
+/// Returns the command that reproduces a run with this seed.
+pub(crate) fn reproduce_command(args: &Args, built: &Built, seed: u64) -> String {
+    args.runs_to_repeat(built, seed).to_string()
 }

@@ -9,7 +9,7 @@ use crate::site::address::SiteAddress;
 use clap::ValueHint;
 use std::path::{Path, PathBuf};
 
-#[derive(clap::Args, Debug, Default)]
+#[derive(clap::Args, Clone, Debug, Default)]
 pub(crate) struct Sharing {
     /// Print a link to the run. Most runs of programs are too long for one, and a run with an old guest has none
     #[arg(long, help_heading = "Output")]
@@ -28,7 +28,7 @@ pub(crate) struct Questions {
 }
 
 /// The flags that write files of a run.
-#[derive(clap::Args, Debug)]
+#[derive(clap::Args, Clone, Debug, Default)]
 pub(crate) struct OutputPaths {
     /// Save the run as a run file, for `replay`, `diff`, `shrink` and `serve`
     #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath, help_heading = "Files to write")]

@@ -40,6 +40,12 @@ pub(crate) struct RunOptions {
 }
 
 impl RunOptions {
+    /// Returns the options that make some changes.
+    pub(crate) fn of(changes: Changes) -> Self {
+        let Changes { nodes, profile, duration, set, without, guest, old, arena, .. } = changes;
+        Self { nodes, profile, duration, set, without, guest, old, arena }
+    }
+
     /// Returns the changes that these options make to a scenario.
     pub(crate) fn changes(&self) -> Changes {
         let Self { nodes, profile, duration, set, without, guest, old, arena } = self.clone();

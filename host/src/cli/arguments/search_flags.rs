@@ -10,49 +10,64 @@ use super::comparison::ComparisonFlag;
 use super::event_filter::Filter;
 use super::measuring::Measuring;
 use super::program_options::Options;
+use super::request::{Outputs, Request};
 use super::run_files::{OutputPaths, Questions, Sharing};
 use super::run_options::RunOptions;
-use crate::cluster::Changes;
+use crate::subject::Subject;
 use clap::ValueHint;
 use std::path::PathBuf;
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct SearchFlags {
     #[command(flatten)]
-    pub(crate) options: Options,
+    options: Options,
     #[command(flatten)]
     run_options: RunOptions,
     #[command(flatten)]
-    pub(crate) comparison: ComparisonFlag,
+    comparison: ComparisonFlag,
 
     /// Look for visible harm. If servers break a rule of Raft, raftbox continues the run with aimed faults. It writes
     /// the first run in which a client gets a wrong answer to this file
     #[arg(long, value_name = "TOML", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    pub(crate) harm: Option<PathBuf>,
+    harm: Option<PathBuf>,
     #[command(flatten)]
-    pub(crate) paths: OutputPaths,
+    paths: OutputPaths,
     #[command(flatten)]
-    pub(crate) bug_report: BugReport,
+    bug_report: BugReport,
     #[command(flatten)]
-    pub(crate) questions: Questions,
+    questions: Questions,
     #[command(flatten)]
-    pub(crate) sharing: Sharing,
+    sharing: Sharing,
     #[command(flatten)]
-    pub(crate) measuring: Measuring,
+    measuring: Measuring,
 
     /// Print every event and log line of a single seed, instead of the timeline and the account
     #[arg(long, conflicts_with = "quiet", help_heading = "Output")]
-    pub(crate) events: bool,
+    events: bool,
     /// Print only the failures and the result. A single run that fails keeps its timeline
     #[arg(long, short, help_heading = "Output")]
-    pub(crate) quiet: bool,
+    quiet: bool,
     #[command(flatten)]
-    pub(crate) filter: Filter,
+    filter: Filter,
 }
 
 impl SearchFlags {
-    /// Returns the changes that the flags make to the scenario.
-    pub(crate) fn changes(&self) -> Changes {
-        Changes { scheduling: self.options.scheduling(), ..self.run_options.changes() }
+    pub(crate) fn into_request(self, subject: Subject) -> Request {
+        let mut request = self.options.into_request(subject);
+        request.runs.changes = request.runs.changes.overridden_by(self.run_options.changes());
+        request.outputs = Outputs {
+            paths: self.paths,
+            bug_report: self.bug_report,
+            harm: self.harm,
+            questions: self.questions,
+            sharing: self.sharing,
+            measuring: self.measuring,
+            comparison: self.comparison.compare,
+            events: self.events,
+            filter: self.filter,
+            quiet: self.quiet,
+            ..request.outputs
+        };
+        request
     }
 }

@@ -39,4 +39,6 @@ pub(crate) struct Args {
     /// Save the result as a run file
     #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     pub(crate) out: Option<PathBuf>,
+    #[arg(from_global)]
+    pub(crate) verbose: bool,
 }

@@ -1,16 +1,11 @@
 //! The arguments of `raftbox test`. `clap` turns the doc comments of the fields into the text of `--help`.
 //!
-//! Mostly `test` stands for other commands, and passes its flags on: `commands/test.rs` then parses only [`OwnFlags`].
-//! [`Args`] is for the test of a single WebAssembly module, which `commands/test_program.rs` runs. A *kept file* is a
-//! regression test from `raftbox keep`.
+//! `subject_flags.rs` parses the flags of `test`, because they depend on its files. [`Args`] only describes the command
+//! outside a project: for the help, the manual and completions. A *kept file* is a regression test from `raftbox keep`.
 
 use super::help_texts::EXIT_CODES;
-use super::program_options::{Options, ShrinkFlags};
-use super::values;
-use crate::Error;
-use crate::cli::words::Words;
-use clap::{Parser as _, ValueHint};
-use raftbox_tools::error::wrong;
+use super::module;
+use clap::ValueHint;
 use std::path::PathBuf;
 
 /// The flags of `test` itself.
@@ -22,24 +17,6 @@ pub(crate) struct OwnFlags {
     /// Write a JUnit report into this folder, and for a failure its picture and the files that repeat it
     #[arg(long, value_name = "FOLDER", value_hint = ValueHint::DirPath, help_heading = "Files to write")]
     pub(crate) artifacts: Option<PathBuf>,
-}
-
-#[derive(clap::Parser)]
-#[command(name = "raftbox test")]
-struct OwnFlagParser {
-    #[command(flatten)]
-    flags: OwnFlags,
-}
-
-impl OwnFlags {
-    /// Removes them from a command line, and parses them.
-    pub(crate) fn take_from(flags: &mut Words) -> Result<Self, Error> {
-        let own_words = flags.take_switches(&["--fresh-seeds"]).with(&flags.take_flags(&["--artifacts"]));
-        match OwnFlagParser::try_parse_from(own_words.arguments()) {
-            Ok(parser) => Ok(parser.flags),
-            Err(error) => Err(wrong(error.to_string().trim_start_matches("error: ").trim())),
-        }
-    }
 }
 
 const EXAMPLES: &str = "\
@@ -65,32 +42,19 @@ Examples:
   raftbox test queue.pack --seeds 0..1000
       run the tests that `raftbox go test --pack` has built
 
-raftbox prints each command that `test` stands for, and takes all its flags.
+The flags depend on what is tested, and files can stand before or after them.
 In the folder of a project, `raftbox help test` lists them.";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
+#[allow(dead_code, reason = "only the help shows it")]
 pub(crate) struct Args {
     /// Cluster files, kept files, scenarios, folders of guests or clusters, modules for `wasm32-wasip1`, or packs
     /// [default: the project in this folder]
     #[arg(value_name = "FILES", value_hint = ValueHint::FilePath)]
-    pub(crate) program: Option<PathBuf>,
-    /// Arguments of the program
-    #[arg(last = true, value_name = "ARGS")]
-    pub(crate) args: Vec<String>,
-    /// Folder that the program sees as its root; the program cannot change it
-    #[arg(long, value_name = "FOLDER", default_value = ".", value_hint = ValueHint::DirPath, help_heading = "Run options")]
-    pub(crate) dir: PathBuf,
-    /// Variable of the program's environment; can be repeated
-    #[arg(long, value_name = "NAME=VALUE", value_parser = values::parse_setting, help_heading = "Run options")]
-    pub(crate) env: Vec<(String, String)>,
+    files: Vec<PathBuf>,
     #[command(flatten)]
-    pub(crate) options: Options,
+    module_flags: module::Flags,
     #[command(flatten)]
     own_flags: OwnFlags,
-    #[command(flatten)]
-    pub(crate) shrink: ShrinkFlags,
-    // The flags of clusters parse, so that the error can say why they do not apply.
-    #[arg(long = "for", aliases = ["nodes", "without", "history", "out", "html"], hide = true)]
-    pub(crate) of_clusters: Vec<String>,
 }

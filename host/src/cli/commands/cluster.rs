@@ -5,10 +5,11 @@
 //! build.
 
 use super::search;
-use super::search::request::{self, Destination};
+use super::search::request::ClusterSearch;
 use crate::Error;
-use crate::cli::arguments::cluster::Args;
+use crate::cli::arguments::request::Request;
 use crate::cli::output::deferred::DeferredErrors;
+use crate::cluster::Recipe;
 use crate::environment::Environment;
 use crate::tool::Tool;
 use raftbox_tools::error::wrong;
@@ -16,20 +17,21 @@ use std::io::Write;
 
 /// Runs the command, and returns its exit code.
 pub(crate) fn run(
-    args: &Args,
+    name: &str,
+    request: &Request,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let name = args.file.to_string_lossy();
-    let recipe = args.recipe()?;
+    let is_file = true;
+    let recipe = Recipe::read(name, is_file, &request.runs.changes)?;
     if !recipe.scenario.has_programs() {
         let problem = "there is no table [program]; it says what the nodes run, for example go = \"./server\"";
         return Err(wrong(format!(
-            "{name}: {problem}. `raftbox run` and `raftbox hunt` take scenarios of Raft guests"
+            "{name}: {problem}. `raftbox run` and `raftbox test` take scenarios of Raft guests"
         )));
     }
 
-    let search = request::of_flags(&args.flags, Tool::Cluster, &name, args.shrink.as_deref().map(Destination::File));
+    let search = ClusterSearch::new(request, Tool::Cluster, name);
     search::run(search, Ok(recipe), environment, out, err)
 }

@@ -198,7 +198,7 @@ fn progress_bar(case_count: usize, environment: &Environment) -> ProgressBar {
 
 fn first_failure(results: &Results<'_>, args: &Args) -> Option<LastFailure> {
     results.judged().find_map(|(case, verdict)| match verdict {
-        Verdict::Violated(failures) => LastFailure::of_cluster(failures.first()?, args.repeat_command(case)),
+        Verdict::Violated(failures) => LastFailure::of_cluster(failures.first()?, args.runs_to_repeat(case)),
         _ => None,
     })
 }

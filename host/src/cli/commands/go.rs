@@ -8,17 +8,15 @@
 
 use super::session::Session;
 use crate::Error;
-use crate::cli::arguments::go::{Args, Test};
-use crate::cli::arguments::tool_flags;
-use crate::cli::batch::Batch;
-use crate::cli::exit_code;
+use crate::cli::arguments::request::Request;
 use crate::cli::output::cover::CoverFile;
 use crate::cli::output::deferred::{DeferredErrors, output_if};
 use crate::cli::output::json;
 use crate::cli::work::course;
 use crate::cli::work::cover_tests::BuildAgain;
 use crate::compilers::find_go;
-use crate::environment::{Environment, spaced};
+use crate::environment::Environment;
+use crate::subject::{GoTests, Subject};
 use crate::test::build::build_go_package;
 use crate::tool::Tool;
 use raftbox_toolchain::compat::Quirks;
@@ -34,46 +32,43 @@ const BENCHMARK_WARNING: &str =
 
 /// Runs the command, and returns its exit code.
 pub(crate) fn run(
-    args: &Args,
-    batch: &Batch,
+    tests: &GoTests,
+    request: &Request,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let Some((own_flags, go_words)) = tool_flags::parse::<Test>(&args.words, out)? else {
-        // The parser has printed the help.
-        return Ok(exit_code::SUCCESS);
-    };
-    let flags = own_flags.go_flags(go_words)?;
-    let Test { mut options, schedule, shrink, course, .. } = own_flags;
-    options.execution.reports.verbose |= args.verbose;
-    options.join(batch);
-    let is_text = options.is_text();
+    let flags = tests.flags()?;
+    let schedule = tests.schedule;
+    let is_text = request.is_text();
 
     // The same seed always gives the same run, so `-count N` stands for N seeds.
-    if options.seeds.is_none()
+    let mut request = request.clone();
+    if request.runs.seeds.is_none()
         && let Some(count) = flags.count
     {
-        options.seeds = Some(0..count.max(1));
+        request.runs.seeds = Some(0..count.max(1));
     }
+    let scheduling = &request.runs.changes.scheduling;
 
     // Refuse wrong flags, and warn of doubtful ones, before the first build.
-    let mut session = Session::new(Tool::GoTest, &options, &shrink, environment, err)?;
-    course::check_files(&course, environment)?;
-    session.course = course;
+    let mut session = Session::new(Tool::GoTest, &request, environment, err)?;
+    course::check_files(&request.outputs, environment)?;
     let counts_all_packages = session.coverage.is_wanted;
     session.coverage.is_wanted |= flags.wants_coverage;
     if let Some(file) = &flags.cover_profile {
         let path = flags.folder.as_ref().map_or_else(|| file.clone(), |folder| folder.join(file));
         session.coverage.add_file(CoverFile::go_profile(&path)?);
     }
-    if Quirks::for_tests(schedule).no_interruptions && (options.interrupt.is_some() || shrink.is_wanted()) {
+    if Quirks::for_tests(schedule).no_interruptions
+        && (scheduling.overrides.interrupt.is_some() || request.outputs.shrink.is_wanted())
+    {
         return Err(wrong("--schedule 1 has no interruptions; --interrupt and --shrink need a later one"));
     }
-    if options.strict_raft && !flags.has_taps() {
+    if scheduling.is_strict && !flags.has_taps() {
         return Err(wrong(format!("--schedule {schedule} has no taps; --strict-raft needs schedule 3 or a later one")));
     }
-    if is_text && flags.repeats_tests() && options.seeds.as_ref().is_some_and(|seeds| !seeds.contains(&0)) {
+    if is_text && flags.repeats_tests() && request.runs.seeds.as_ref().is_some_and(|seeds| !seeds.contains(&0)) {
         writeln!(out, "note: -count runs the tests twice only in seed 0, which --seeds leaves out")?;
     }
     if is_text && flags.has_benchmarks {
@@ -88,8 +83,7 @@ pub(crate) fn run(
             break;
         }
 
-        // The command that repeats a seed: its words before the seed, and those after it.
-        let command = [format!("go test{}", spaced(&package.patterns())), flags_to_repeat(&flags, schedule)];
+        let subject = subject_to_repeat(tests, &flags, &package);
         let build_result = build_go_package(&go, &flags, &package, environment, &mut output_if(is_text, out));
         match build_result {
             Ok((binary, uncompiled)) => {
@@ -97,10 +91,10 @@ pub(crate) fn run(
                     json::Line::LeftOut { program: package.path.clone(), left_out: files, reason }.print(out)?;
                 }
                 session.coverage.build_again = Some(build_for_coverage(&go, &flags, &package, counts_all_packages));
-                session.run(binary, &command, out, err)?;
+                session.run(binary, &subject, out, err)?;
             }
             // As in `go test`, the other packages still run.
-            Err(Error::Build(messages)) => session.report_failed_build(&package.path, &command, messages, out)?,
+            Err(Error::Build(messages)) => session.report_failed_build(&package.path, &subject, messages, out)?,
             Err(error) => return Err(error),
         }
     }
@@ -129,17 +123,12 @@ fn build_for_coverage(
     })
 }
 
-/// Returns the flags of the command that repeats a seed. With the schedule, it gives the same run in later releases.
-fn flags_to_repeat(flags: &Flags, schedule: u8) -> String {
-    let mut words = format!(" --schedule {schedule}");
-    if flags.is_unwatched {
-        words += " --no-watch";
-    }
-    if flags.tap == Some(false) {
-        words += " --no-tap";
-    }
+/// Returns the tests of one package, for the command that repeats a seed.
+fn subject_to_repeat(tests: &GoTests, flags: &Flags, package: &Package) -> Subject {
+    let mut words = package.patterns();
     if flags.repeats_tests() {
-        words += " -count=2";
+        words.push("-count=2".into());
     }
-    words + &spaced(&flags.words)
+    words.extend_from_slice(&flags.words);
+    Subject::Go(GoTests { words, ..*tests })
 }

@@ -18,8 +18,7 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     let asked = args.words.join(" ");
     let name = normalized(&asked);
     if name == "test" {
-        let is_long = true;
-        return test::help::print(&[], is_long, out);
+        return test::print_help(out);
     }
     if let Some(mut command) = find_command(&name) {
         write!(out, "{}", command.render_long_help().ansi())?;

@@ -4,9 +4,9 @@
 //! which describes a cluster before its build.
 
 use super::search;
-use super::search::request::{self, Destination};
+use super::search::request::ClusterSearch;
 use crate::Error;
-use crate::cli::arguments::hunt::Args;
+use crate::cli::arguments::request::Request;
 use crate::cli::output::deferred::DeferredErrors;
 use crate::cluster::Recipe;
 use crate::environment::Environment;
@@ -16,14 +16,15 @@ use std::io::Write;
 
 /// Runs the command, and returns its exit code.
 pub(crate) fn run(
-    args: &Args,
+    name: &str,
+    request: &Request,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let search = request::of_flags(&args.flags, Tool::Hunt, &args.scenario, args.shrink.then_some(Destination::Output));
+    let search = ClusterSearch::new(request, Tool::Hunt, name);
 
     // This step builds the crate of a guest. The search gets its error too, to record a failed build in its reports.
-    let recipe = Recipe::read(&args.scenario, is_scenario_file(&args.scenario), &search.changes);
+    let recipe = Recipe::read(name, is_scenario_file(name), &search.changes);
     search::run(search, recipe, environment, out, err)
 }

@@ -47,7 +47,7 @@ pub(crate) fn run(
     if let Some(seed) = args.seed {
         failure = other_seed::failure_of(seed, &failure, environment)?;
     }
-    writeln!(out, "keeping {}: {}", printable(&failure.property), failure.command)?;
+    writeln!(out, "keeping {}: {}", printable(&failure.property), failure.runs)?;
     out.flush()?;
 
     let keeping = Keeping { args, failure: &failure, environment };

@@ -12,20 +12,18 @@
 //! Each violation gets an *account*: the few events that led to it. Nodes are either *guests*, written for raftbox,
 //! or ordinary *programs*.
 
-use super::nested::Dispatch;
-use super::repeat;
 use crate::Error;
 use crate::cli::arguments::replay::Args;
-use crate::cli::output::deferred::{DeferredErrors, output_if};
+use crate::cli::output::deferred::output_if;
 use crate::cli::output::{bug_report, difference, json, replay};
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::difference::FirstDifference;
+use crate::cli::results::last_failure::NO_FAILURE;
 use crate::cli::results::replay::{Comparison, Mode};
 use crate::cli::results::report::Report;
-use crate::cli::words::Words;
 use crate::cli::work::difference::with_all_events;
 use crate::cli::work::watch::Watch;
-use crate::cli::work::{self, explainer, last_failure};
+use crate::cli::work::{self, explainer};
 use crate::cli::{exit_code, interrupts};
 use crate::cluster::guests::Guests;
 use crate::cluster::{Nodes, Servers, with_engine};
@@ -46,19 +44,11 @@ use std::io::Write;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
-/// Runs the command, and returns its exit code. Without a file, it repeats the last failure with these `flags`.
-pub(crate) fn run(
-    args: &Args,
-    flags: &Words,
-    dispatcher: &dyn Dispatch,
-    environment: &Environment,
-    out: &mut DeferredErrors<'_>,
-    err: &mut dyn Write,
-) -> Result<u8, Error> {
-    match &args.run {
-        Some(file) => replay_file(file, args, environment, out),
-        None => repeat::run(&last_failure::recall(environment)?, flags, dispatcher, environment, out, err),
-    }
+/// Runs the command, and returns its exit code.
+pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    // Without a file, `repeat.rs` runs the last failure, if there is one.
+    let file = args.run.as_deref().ok_or_else(|| wrong(NO_FAILURE))?;
+    replay_file(file, args, environment, out)
 }
 
 /// Replays a saved run of any release, and returns the exit code.
@@ -231,6 +221,11 @@ fn current_nodes(
     let header = &file.header();
     let scenario = &header.plan.scenario;
     if scenario.has_programs() {
+        if file.head.masked_digest.is_some() {
+            return Err(wrong(
+                "--current: this run comes from a page or a link, which hides the values of env and headers; ask for its run file",
+            ));
+        }
         if args.guest.is_some() {
             return Err(wrong("--guest is a Raft node, and this is a run of programs"));
         }

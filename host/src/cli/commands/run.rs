@@ -135,9 +135,9 @@ fn conclude(
     let failures = report.failures();
     let violations = failures.iter().filter(|failure| failure.breach.is_some());
     let first_violation = violations.min_by_key(|failure| failure.library_bug.is_some());
-    let command = reproduce_command(args, built, report.header.plan.seed);
+    let runs = args.runs_to_repeat(built, report.header.plan.seed);
     if let Some(failure) = first_violation.or(failures.first())
-        && let Some(last_failure) = LastFailure::of_cluster(failure, command)
+        && let Some(last_failure) = LastFailure::of_cluster(failure, runs)
     {
         let last_failure = LastFailure { kept_file: built.kept_file(), ..last_failure };
         last_failure::remember(&last_failure, environment, &mut output_if(is_brief, out))?;

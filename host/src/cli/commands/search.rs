@@ -1,6 +1,6 @@
 //! Searches a cluster for `hunt` and `cluster`: runs its seeds, prints the results, and writes the requested files.
 //!
-//! 1. It checks that the files can be written, so that no long search is lost.
+//! 1. It checks that the flags fit together.
 //! 2. It builds the nodes. With `--pack`, it writes them to a file for other machines, and stops.
 //! 3. It runs the seeds. `cluster` prints a single seed as a whole run, as `run` does.
 //! 4. It explains and shrinks the failures, and writes the files of one example run.
@@ -27,7 +27,6 @@ use crate::cli::output::search_printer::SearchPrinter;
 use crate::cli::output::{hints, json, junit, search};
 use crate::cli::results::conclusion;
 use crate::cli::work::explainer::Explainer;
-use crate::cli::work::outputs::Outputs;
 use crate::cli::work::run_files::OutputFiles;
 use crate::cli::work::seeds;
 use crate::cli::work::single_run::{PrintedRun, run_and_print_seed};
@@ -40,7 +39,7 @@ use finished::{FinishedSearch, inherited_variables};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::search::About;
-use request::{ClusterSearch, Destination};
+use request::ClusterSearch;
 use std::io::Write;
 use std::ops::Range;
 use std::path::Path;
@@ -60,18 +59,6 @@ pub(crate) fn run(
     // Refuse wrong flags before the build, which can take minutes.
     let execution = &seeds::prepare(request.execution, request.seeds.as_ref().unwrap_or(&PLACEHOLDER_SEEDS), err);
     let measuring = &request.measuring.for_shard(execution.shard());
-    let outputs = Outputs {
-        execution: Some(execution),
-        paths: Some(request.paths),
-        bug_report: Some(request.bug_report),
-        measuring: Some(measuring),
-        shrink: if let Some(Destination::File(file)) = request.shrink { Some(file) } else { None },
-        harm: request.harm_file,
-        svg: None,
-        save_files: request.files_folder,
-    };
-    outputs.check()?;
-
     if let Some(comparison) = request.comparison {
         request.check_comparison()?;
         return comparison::run(comparison, &ClusterSearch { execution, measuring, ..request }, environment, out, err);
@@ -199,7 +186,7 @@ fn run_single_seed(
 /// Writes a built cluster into a pack, and warns of the user's data in it. Returns the exit code.
 fn write_pack(file: &Path, built: &Built, out: &mut dyn Write) -> Result<u8, Error> {
     let kibibytes = format_thousands(built.write_pack(file)? / 1024);
-    writeln!(out, "packed {}, {kibibytes} KiB: raftbox hunt {}", built.name, quoted(&file.to_string_lossy()))?;
+    writeln!(out, "packed {}, {kibibytes} KiB: raftbox test {}", built.name, quoted(&file.to_string_lossy()))?;
 
     if built.scenario.has_programs() {
         let variables = inherited_variables(built).map(|names| format!(", and your values of {names}"));

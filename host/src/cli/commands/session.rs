@@ -5,11 +5,9 @@
 //! command. With `--pack`, the session runs nothing, and collects the programs in a file for other machines.
 //!
 //! A *ledger* is a file with the result of each seed. A *lab* is a student's Raft from a course, whose RPCs raftbox
-//! watches. Each `command` here repeats a run. It has the words before the seed and those after it, such as
-//! `["go test ./queue", " -run TestPop"]`.
+//! watches. Each `subject` here selects one program, for the command that repeats its run.
 
-use crate::cli::arguments::course::Course;
-use crate::cli::arguments::program_options::{Options, ShrinkFlags};
+use crate::cli::arguments::request::{Request, Runs};
 use crate::cli::exit_code;
 use crate::cli::interrupts::{self, Signal};
 use crate::cli::output::annotation::{self, Location};
@@ -22,9 +20,9 @@ use crate::cli::output::{brief, course, junit, search};
 use crate::cli::results::conclusion::{self, any_command_lacks_tests, ran_no_test};
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
 use crate::cli::work::cover_tests::TestCoverage;
-use crate::cli::work::outputs::Outputs;
 use crate::cli::work::{self, last_failure, saved_files, seeds, shrink_test};
 use crate::environment::{ENDS_SEEDS, Environment, quoted};
+use crate::subject::Subject;
 use crate::test::judge::WHOLE_PROGRAM;
 use crate::test::{Binary, Compiled, Language, RunObserver, Runner, Scheduling, count};
 use crate::tool::Tool;
@@ -50,8 +48,7 @@ use std::sync::atomic::Ordering;
 /// The state of a command that runs test programs.
 pub(crate) struct Session<'a> {
     tool: Tool,
-    options: Options,
-    shrink: &'a ShrinkFlags,
+    request: Request,
     environment: &'a Environment,
     /// The result of each program so far.
     summaries: Vec<Summary>,
@@ -62,8 +59,6 @@ pub(crate) struct Session<'a> {
     has_lab: bool,
     /// The results of writing files. A failed write stops no other program, so its error waits for `finish`.
     deferred_results: Vec<Result<(), Error>>,
-    /// The flags for a lab.
-    pub(crate) course: Course,
     /// The name of the program after the current one, which the ledger records.
     pub(crate) next_program: Option<String>,
     pub(crate) coverage: TestCoverage<'a>,
@@ -79,41 +74,28 @@ struct Observations {
 }
 
 impl<'a> Session<'a> {
-    /// Starts a session. It checks before the build whether the files can be written.
     pub(crate) fn new(
         tool: Tool,
-        options: &Options,
-        shrink: &'a ShrinkFlags,
+        request: &Request,
         environment: &'a Environment,
         err: &mut dyn Write,
     ) -> Result<Self, Error> {
-        let execution = seeds::prepare(&options.execution, &options.seed_range(), err);
-        let outputs = Outputs {
-            execution: Some(&execution),
-            svg: shrink.svg.as_deref(),
-            save_files: options.save_files.as_deref(),
-            ..Outputs::default()
-        };
-        outputs.check()?;
+        let execution = seeds::prepare(&request.execution, &request.runs.seed_range(), err);
 
         let mut coverage = TestCoverage::default();
         if let Some(file) = seeds::cover_file(&execution)? {
             coverage.add_file(file);
         }
 
-        let mut options = options.clone();
-        options.execution = execution;
         Ok(Self {
             tool,
-            options,
-            shrink,
+            request: Request { execution, ..request.clone() },
             environment,
             summaries: Vec::new(),
             first_failure: None,
             binaries_to_pack: Vec::new(),
             has_lab: false,
             deferred_results: Vec::new(),
-            course: Course::default(),
             next_program: None,
             coverage,
         })
@@ -123,7 +105,7 @@ impl<'a> Session<'a> {
     pub(crate) fn run_all(
         &mut self,
         binaries: Vec<Binary>,
-        command: &[String; 2],
+        subject: &Subject,
         out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
     ) -> Result<(), Error> {
@@ -133,7 +115,7 @@ impl<'a> Session<'a> {
                 break;
             }
             self.next_program = binaries.peek().map(|next| next.name.clone());
-            self.run(binary, command, out, err)?;
+            self.run(binary, subject, out, err)?;
         }
         Ok(())
     }
@@ -142,26 +124,27 @@ impl<'a> Session<'a> {
     pub(crate) fn run(
         &mut self,
         binary: Binary,
-        command: &[String; 2],
+        subject: &Subject,
         out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
     ) -> Result<(), Error> {
         let has_tests = !binary.module.is_empty() || !binary.left_out.is_empty();
-        if self.options.execution.pack.is_some() {
+        if self.request.execution.pack.is_some() {
             if has_tests {
                 self.binaries_to_pack.push(binary);
             }
             return Ok(());
         }
 
-        let about = self.describe_program(&binary.name, command);
+        let about = self.describe_program(&binary.name, subject);
         let remark = if !has_tests && binary.language == Language::Go { "[no test files]" } else { "" };
-        match binary.compile(command.clone(), self.scheduling(), self.environment)? {
+        match binary.compile(subject.command(), self.scheduling().clone(), self.environment)? {
             Compiled::Tests(mut runner) => {
                 self.has_lab |= runner.is_lab();
-                runner.kept_test.clone_from(&self.options.execution.reports.batch.kept_test);
-                let counter = self.coverage.begin(&mut runner, self.options.seed_range().start, self.environment)?;
-                self.search(&runner, counter.as_ref(), about, out, err)
+                runner.kept_test.clone_from(&self.request.execution.reports.batch.kept_test);
+                let counter =
+                    self.coverage.begin(&mut runner, self.request.runs.seed_range().start, self.environment)?;
+                self.search(&runner, counter.as_ref(), subject, about, out, err)
             }
             Compiled::Nothing(left_out) => self.report_no_tests(about, left_out, remark, out),
         }
@@ -172,14 +155,15 @@ impl<'a> Session<'a> {
         &mut self,
         runner: &Runner,
         counter: Option<&LineCounter>,
+        subject: &Subject,
         program: About,
         out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
     ) -> Result<(), Error> {
-        let options = &self.options;
-        let execution = &options.execution;
-        let is_text = options.is_text();
-        work::course::check_is_lab(&self.course, runner)?;
+        let request = &self.request;
+        let execution = &request.execution;
+        let is_text = request.is_text();
+        work::course::check_is_lab(request, runner)?;
 
         let observations = Mutex::new(Observations::default());
         let observe = |run: Run, lab: LabReport| {
@@ -199,16 +183,17 @@ impl<'a> Session<'a> {
             searchable.reuse_outcome(if is_cut_short { None } else { Some(outcome) });
         }
 
-        let about = &About { seeds: options.seed_range(), shard: execution.shard(), ..searchable.about.clone() };
-        let shows_run = options.single_seed().is_some();
+        let about = &About { seeds: request.runs.seed_range(), shard: execution.shard(), ..searchable.about.clone() };
+        let shows_run = self.single_seed().is_some();
         let printer = SearchPrinter { shows_run, ..SearchPrinter::new(about, &execution.reports, self.environment) };
-        let (summary, search_result) = seeds::search(execution, searchable, options.seed_range(), &printer, out, err)?;
+        let (summary, search_result) =
+            seeds::search(execution, searchable, request.runs.seed_range(), &printer, out, err)?;
         if let Err(Error::Aborted(abort)) = search_result {
             return Err(abort.into());
         }
         // Add the coverage now, so that the later runs that explain a failure do not count.
         if let Some(counter) = counter {
-            self.coverage.add(counter);
+            self.coverage.add(counter, &execution.reports.batch);
         }
         let Observations { last_run, lab } = observations.into_inner().expect("no thread fails with it");
         let failed_seed = summary.first();
@@ -233,7 +218,13 @@ impl<'a> Session<'a> {
 
         let written_files = |seed| Ok(runner.capture_files(seed)?);
         let mut results = vec![search_result];
-        results.push(saved_files::save(options.save_files.as_deref(), failed_seed, &written_files, is_text, out));
+        results.push(saved_files::save(
+            request.outputs.save_files.as_deref(),
+            failed_seed,
+            &written_files,
+            is_text,
+            out,
+        ));
         if runner.is_lab() && is_text {
             results.push(course::print_observations(&lab, out));
         }
@@ -246,27 +237,28 @@ impl<'a> Session<'a> {
             annotation::print(&summary, &|cause| Location::in_test(&cause.first, &runner.binary), err)?;
         }
 
-        self.first_failure = self.first_failure.take().or_else(|| self.last_failure_of(runner, &summary));
+        self.first_failure = self.first_failure.take().or_else(|| self.last_failure_of(runner, subject, &summary));
         self.deferred_results.extend(results);
         self.summaries.push(summary);
         Ok(())
     }
 
     /// Returns the record of the first cause of a search.
-    fn last_failure_of(&self, runner: &Runner, summary: &Summary) -> Option<LastFailure> {
-        let failure = LastFailure::of_search(summary, None)?;
+    fn last_failure_of(&self, runner: &Runner, subject: &Subject, summary: &Summary) -> Option<LastFailure> {
+        let runs = Runs { subject: subject.clone(), ..self.request.runs.clone() };
+        let failure = LastFailure::of_search(summary, &runs, None)?;
         Some(LastFailure {
             kind: if runner.is_lab() { FailureKind::Lab } else { FailureKind::Test },
             program: Some(sha256(&runner.binary.module)),
-            kept_file: self.options.execution.reports.batch.kept_file.clone(),
+            kept_file: self.request.execution.reports.batch.kept_file.clone(),
             ..failure
         })
     }
 
     /// Returns the only seed, if it runs before the search, so that `-v` can print its output while it runs.
     fn seed_to_run_ahead(&self) -> Option<u64> {
-        let options = &self.options;
-        if options.is_text() && options.execution.runs_first_seed_once() { options.single_seed() } else { None }
+        let request = &self.request;
+        if request.is_text() && request.execution.runs_first_seed_once() { self.single_seed() } else { None }
     }
 
     /// Prints the output and the status of the only seed.
@@ -282,7 +274,8 @@ impl<'a> Session<'a> {
 
         // As in `go test`, the output of a passing test needs `-v`. So does that of a shrunk test, whose steps would
         // scroll away behind its logs.
-        let shows_steps = self.shrink.is_wanted() && self.options.execution.reports.is_brief() && !runner.is_lab();
+        let shows_steps =
+            self.request.outputs.shrink.is_wanted() && self.request.execution.reports.is_brief() && !runner.is_lab();
         if (has_failed && !shows_steps) || runner.binary.is_verbose {
             let was_printed_live = runner.binary.is_verbose && self.seed_to_run_ahead().is_some();
             test_run::print_output(run, was_printed_live, out)?;
@@ -290,7 +283,7 @@ impl<'a> Session<'a> {
 
         test_run::print_exit_code(run, out)?;
 
-        if has_failed && self.options.save_files.is_none() {
+        if has_failed && self.request.outputs.save_files.is_none() {
             test_run::print_note_on_files(run, out)?;
         }
 
@@ -298,7 +291,7 @@ impl<'a> Session<'a> {
         if ran_no_test(summary) {
             status += &format!(" {NO_TESTS}");
         }
-        Ok(search::print_end_of_single_run(printer, summary, self.options.seed_range().start, &status, out)?)
+        Ok(search::print_end_of_single_run(printer, summary, self.request.runs.seed_range().start, &status, out)?)
     }
 
     /// Shrinks the first failure, and writes the report and the page of a lab, as far as the user wants that.
@@ -308,16 +301,22 @@ impl<'a> Session<'a> {
         failed_seed: Option<u64>,
         out: &mut dyn Write,
     ) -> Result<(), Error> {
-        let is_text = self.options.is_text();
-        let execution = &self.options.execution;
-        let shrunk_runner =
-            shrink_test::run(self.shrink, runner, failed_seed, execution.threads(), &execution.reports, out)?;
+        let is_text = self.request.is_text();
+        let execution = &self.request.execution;
+        let shrunk_runner = shrink_test::run(
+            &self.request.outputs.shrink,
+            runner,
+            failed_seed,
+            execution.threads(),
+            &execution.reports,
+            out,
+        )?;
 
         let runner = shrunk_runner.as_ref().unwrap_or(runner);
-        let seed = failed_seed.unwrap_or(self.options.seed_range().start);
+        let seed = failed_seed.unwrap_or(self.request.runs.seed_range().start);
         let has_failed = failed_seed.is_some();
         work::course::write_report_and_page(
-            &self.course,
+            &self.request.outputs,
             runner,
             seed,
             has_failed,
@@ -330,12 +329,12 @@ impl<'a> Session<'a> {
     pub(crate) fn report_failed_build(
         &mut self,
         name: &str,
-        command: &[String; 2],
+        subject: &Subject,
         compiler_messages: String,
         out: &mut dyn Write,
     ) -> Result<(), Error> {
-        let seeds = self.options.seed_range();
-        let about = About { seeds, build: Some(compiler_messages), ..self.describe_program(name, command) };
+        let seeds = self.request.runs.seed_range();
+        let about = About { seeds, build: Some(compiler_messages), ..self.describe_program(name, subject) };
         self.report_without_running(about, "", out)
     }
 
@@ -352,7 +351,7 @@ impl<'a> Session<'a> {
     }
 
     fn report_without_running(&mut self, about: About, remark: &str, out: &mut dyn Write) -> Result<(), Error> {
-        let execution = &self.options.execution;
+        let execution = &self.request.execution;
         let summary = seeds::record_without_program(execution, about)?;
         let printer = SearchPrinter::new(&summary.about, &execution.reports, self.environment);
         search::print_summary_with_remark(&printer, &summary, remark, out)?;
@@ -361,8 +360,9 @@ impl<'a> Session<'a> {
     }
 
     /// Describes the search of a program, which need not build or have tests. A ledger identifies it by its command.
-    fn describe_program(&self, name: &str, command: &[String; 2]) -> About {
+    fn describe_program(&self, name: &str, subject: &Subject) -> About {
         // All programs of a command have the same invocation: the name and the flags of the first one.
+        let command = &subject.command();
         let [_, flags] = command;
         let first_invocation = self.summaries.first().and_then(|first| first.about.invocation.clone());
         let node_count = 0;
@@ -378,8 +378,14 @@ impl<'a> Session<'a> {
         }
     }
 
-    fn scheduling(&self) -> Scheduling {
-        Scheduling { fault_steps: self.course.fault_steps(), ..self.options.scheduling() }
+    fn scheduling(&self) -> &Scheduling {
+        &self.request.runs.changes.scheduling
+    }
+
+    /// Returns the seed, if there is only one.
+    fn single_seed(&self) -> Option<u64> {
+        let seeds = self.request.runs.seed_range();
+        (seeds.end - seeds.start == 1).then_some(seeds.start)
     }
 
     /// Returns the signal that has arrived, if one has.
@@ -402,7 +408,7 @@ impl<'a> Session<'a> {
     /// Prevents a pass if this command runs a *kept file*, a regression test from `raftbox keep`, but the test that the
     /// file names has not run.
     fn require_kept_test(&mut self, out: &mut dyn Write) -> Result<(), Error> {
-        let Some(kept_test) = &self.options.execution.reports.batch.kept_test else { return Ok(()) };
+        let Some(kept_test) = &self.request.execution.reports.batch.kept_test else { return Ok(()) };
         let test = &kept_test.name;
         let has_run = |summary: &Summary| summary.scope().items(Topic::TestName).any(|(name, _)| name == test);
         let is_pass = conclusion::exit_code(&self.summaries) == exit_code::SUCCESS;
@@ -422,26 +428,31 @@ impl<'a> Session<'a> {
     pub(crate) fn finish(mut self, out: &mut DeferredErrors<'_>) -> Result<u8, Error> {
         // A command without any program must not pass, so it counts as one program without tests.
         let tool_name = self.tool.name();
-        if self.summaries.is_empty() && self.options.execution.pack.is_none() {
-            let about = self.describe_program(tool_name, &[tool_name.into(), String::new()]);
+        if self.summaries.is_empty() && self.request.execution.pack.is_none() {
+            let about = self.describe_program(tool_name, &self.request.runs.subject);
             self.report_no_tests(about, LeftOut::new(), "", out)?;
         }
 
-        self.require_kept_test(&mut output_if(self.options.is_text(), out))?;
-        self.deferred_results.push(self.coverage.report(self.options.is_text(), self.environment, out));
-        search::print_test_totals(&self.summaries, &mut output_if(self.options.is_text(), out))?;
+        self.require_kept_test(&mut output_if(self.request.is_text(), out))?;
+        self.deferred_results.push(self.coverage.report(
+            &self.request.execution.reports.batch,
+            self.request.is_text(),
+            self.environment,
+            out,
+        ));
+        search::print_test_totals(&self.summaries, &mut output_if(self.request.is_text(), out))?;
         let exit_code = self.exit_code();
-        let execution = &self.options.execution;
+        let execution = &self.request.execution;
         if let Some(failure) = &self.first_failure {
-            let wants_next_commands = execution.reports.is_brief() && !self.shrink.is_wanted();
-            execution.reports.batch.set_last_failure(failure);
+            let wants_next_commands = execution.reports.is_brief() && !self.request.outputs.shrink.is_wanted();
+            execution.reports.batch.add_failure(failure);
             last_failure::remember(failure, self.environment, &mut output_if(wants_next_commands, out))?;
         }
 
         if exit_code == exit_code::SUCCESS
             && let Some(file) = &execution.pack
         {
-            write_pack(file, &self.binaries_to_pack, &mut output_if(self.options.is_text(), out))?;
+            write_pack(file, &self.binaries_to_pack, &mut output_if(self.request.is_text(), out))?;
         }
         self.deferred_results.push(junit::write(&execution.reports, tool_name, &self.summaries));
         self.deferred_results.push(out.finish());

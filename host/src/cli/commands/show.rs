@@ -6,8 +6,9 @@
 //! The *account* of a failure lists the few events that led to it. A *lab* is a student's Raft from a course. A *walk*
 //! is a run of random large steps, and a [`Header`] has all that determines a run.
 
-use super::nested::Dispatch;
+use super::execute;
 use crate::cli::arguments::bug_report::BugReport;
+use crate::cli::arguments::request::Request;
 use crate::cli::arguments::run_files::OutputPaths;
 use crate::cli::arguments::show::Args;
 use crate::cli::exit_code;
@@ -16,7 +17,6 @@ use crate::cli::output::deferred::DeferredErrors;
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::last_failure::{FailureKind, LastFailure, PASSES_NOW};
 use crate::cli::results::shrunk_run::{FailingWalk, ShrunkExample};
-use crate::cli::words::Words;
 use crate::cli::work::explainer::Explainer;
 use crate::cli::work::project::folder_hash;
 use crate::cli::work::run_files::OutputFiles;
@@ -35,24 +35,31 @@ use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+/// The file in which a test draws its failure. Only a lab has a page and a report.
+#[derive(Clone, Copy)]
+pub(crate) enum Drawing {
+    Svg,
+    Page,
+    Report,
+}
+
 /// Draws the last failure, and opens it.
 pub(crate) fn run(
     args: &Args,
-    dispatcher: &dyn Dispatch,
     environment: &Environment,
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     let failure = last_failure::recall(environment)?;
-    writeln!(out, "drawing {}: {}", raftbox_event::printable(&failure.property), failure.command)?;
+    writeln!(out, "drawing {}: {}", raftbox_event::printable(&failure.property), failure.runs)?;
     out.flush()?;
 
     let has_page = failure.kind != FailureKind::Test && assets::has_page(environment);
     let file = empty_folder(environment)?.join(if has_page { "failure.html" } else { "failure.svg" });
     match failure.kind {
-        FailureKind::Test => draw_test(&failure, "--svg", &file, dispatcher, environment, err)?,
-        FailureKind::Lab if has_page => draw_test(&failure, "--html", &file, dispatcher, environment, err)?,
-        FailureKind::Lab => draw_test(&failure, "--report", &file.with_extension("md"), dispatcher, environment, err)?,
+        FailureKind::Test => draw_test(&failure, Drawing::Svg, &file, environment, err)?,
+        FailureKind::Lab if has_page => draw_test(&failure, Drawing::Page, &file, environment, err)?,
+        FailureKind::Lab => draw_test(&failure, Drawing::Report, &file.with_extension("md"), environment, err)?,
         FailureKind::Violation | FailureKind::Unexplained => draw_cluster(&failure, &file, has_page, environment, err)?,
     }
     if !file.is_file() {
@@ -78,19 +85,25 @@ fn empty_folder(environment: &Environment) -> Result<PathBuf, Error> {
     Ok(folder)
 }
 
-/// Runs a test again, with the flag that draws it. The user has seen its output, so that appears only if there is no
+/// Runs a test again, and draws it. The user has seen its output, so that appears only if there is no
 /// file.
 pub(crate) fn draw_test(
     failure: &LastFailure,
-    flag: &str,
+    drawing: Drawing,
     file: &Path,
-    dispatcher: &dyn Dispatch,
     environment: &Environment,
     err: &mut dyn Write,
 ) -> Result<(), Error> {
-    let words = failure.words().with(&Words(vec![flag.into(), file.into()]));
+    let mut request = Request::new(failure.runs.clone());
+    let output_file = match drawing {
+        Drawing::Svg => &mut request.outputs.shrink.svg,
+        Drawing::Page => &mut request.outputs.paths.html,
+        Drawing::Report => &mut request.outputs.bug_report.report,
+    };
+    *output_file = Some(file.to_owned());
+
     let mut output = Vec::new();
-    if dispatcher.execute(&words, environment, &mut DeferredErrors::new(&mut output), err)? == exit_code::SUCCESS {
+    if execute::search(&request, environment, &mut DeferredErrors::new(&mut output), err)? == exit_code::SUCCESS {
         return Err(wrong(PASSES_NOW));
     }
     if !file.is_file() {
@@ -129,7 +142,7 @@ pub(crate) fn explain_failure(
     let explainer = &mut Explainer { nodes: &built.nodes, threads: cores(), environment, err };
     let (header, seed_account) = explain(&built, header, &failure.property, explainer)?;
 
-    let command = &|_| Some(failure.command.clone());
+    let command = &|_| Some(failure.runs.to_string());
     let seed_account =
         bug_report::with_commands_and_code(&BugReport::default(), &[seed_account], &built, command).remove(0);
     Ok((built, header, seed_account))

@@ -3,15 +3,14 @@
 //! It prints the result as a scenario. A [`Header`] has all that determines a run. A *guest* is a Raft node written for
 //! raftbox.
 
-use super::nested::Dispatch;
 use super::repeat;
 use crate::Error;
+use crate::cli::arguments::request::Request;
 use crate::cli::arguments::shrink::Args;
 use crate::cli::output::deferred::DeferredErrors;
 use crate::cli::output::paint::FAINT;
 use crate::cli::output::shrunk_run;
 use crate::cli::results::last_failure::{FailureKind, PASSES_NOW};
-use crate::cli::words::Words;
 use crate::cli::work::explainer::Explainer;
 use crate::cli::work::{last_failure, shrinking};
 use crate::cli::{exit_code, interrupts};
@@ -39,12 +38,9 @@ struct Original<'a> {
     error_if_passing: &'a str,
 }
 
-/// Shrinks a run file, or the last failure. A Go or Rust test is shrunk by running its command again, with `--shrink`
-/// and the `flags`.
+/// Shrinks a run file, or the last failure. A Go or Rust test is shrunk by running it again with `--shrink`.
 pub(crate) fn run(
     args: &Args,
-    flags: &Words,
-    dispatcher: &dyn Dispatch,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
@@ -55,10 +51,17 @@ pub(crate) fn run(
 
     let failure = last_failure::recall(environment)?;
     if matches!(failure.kind, FailureKind::Test | FailureKind::Lab) {
-        return repeat::run(&failure, &Words::new(&["--shrink"]).with(flags), dispatcher, environment, out, err);
+        if args.property.is_some() || args.out.is_some() {
+            return Err(wrong("--property and --out are for clusters, and the last failure is one of a test"));
+        }
+        let mut request = Request::new(failure.runs);
+        request.outputs.shrink.shrink = true;
+        request.execution.jobs = args.jobs.clone();
+        request.execution.reports.verbose = args.verbose;
+        return repeat::request(&request, environment, out, err);
     }
 
-    writeln!(err, "shrinking {}: {}", printable(&failure.property), failure.command)?;
+    writeln!(err, "shrinking {}: {}", printable(&failure.property), failure.runs)?;
     let (built, header) = last_failure::build(&failure, environment, err)?;
     let original = Original {
         nodes: &built.nodes,

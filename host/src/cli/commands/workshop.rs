@@ -8,6 +8,7 @@
 mod grading;
 
 use crate::Error;
+use crate::cli::arguments::request::Runs;
 use crate::cli::arguments::submissions::Submissions;
 use crate::cli::arguments::workshop::Args;
 use crate::cli::exit_code;
@@ -18,7 +19,8 @@ use crate::cli::results::grade::Grade;
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
 use crate::cli::work::last_failure;
 use crate::cluster::scripts;
-use crate::environment::{Environment, quoted};
+use crate::environment::Environment;
+use crate::subject::Subject;
 use grading::Grader;
 use raftbox_tools::error::wrong;
 use serde_json::json;
@@ -86,10 +88,9 @@ fn offer_first_failure(
     if let Some(link) = &stage.link
         && finding.is_violation
     {
-        let command = format!("raftbox run --link {}", quoted(link));
         let failure = LastFailure {
             kind: FailureKind::Violation,
-            command,
+            runs: Runs::new(Subject::Link { text: link.clone(), is_current: false }),
             property: finding.property.clone(),
             program: None,
             kept_file: None,

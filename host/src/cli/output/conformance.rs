@@ -117,7 +117,7 @@ impl Table<'_> {
             let seeds = if seed_count > 1 { format!(" ({seed_count} seeds)") } else { String::new() };
             print_marked('✗', BAD, &format!("{}{seeds}: {failure}", case.name), width, out)?;
             writeln!(out, "  {}", wrap(&format!("rule: {}", case.rule(failure)), 2, width))?;
-            writeln!(out, "  {FAINT}{}{FAINT:#}", self.args.repeat_command(case))?;
+            writeln!(out, "  {FAINT}{}{FAINT:#}", self.args.runs_to_repeat(case))?;
         }
         for (reason, names) in not_applicable_by_reason {
             print_marked('·', DOUBT, &format!("not applicable, because {reason}: {}", join_names(&names)), width, out)?;
@@ -132,7 +132,7 @@ impl Table<'_> {
 
     fn case_json(&self, case: &Case, verdict: &Verdict) -> serde_json::Value {
         let mut line = json!({
-            "group": case.group, "scenario": case.name, "seed": case.seed, "command": self.args.repeat_command(case),
+            "group": case.group, "scenario": case.name, "seed": case.seed, "command": self.args.runs_to_repeat(case).to_string(),
         });
         match verdict {
             Verdict::Passed => line["result"] = "passed".into(),

@@ -8,11 +8,13 @@
 //! ```
 
 use super::glossary;
-use super::paint::{BOLD, FAINT, wrap};
+use super::paint::{BOLD, ERROR, FAINT, wrap};
+use crate::Error;
+use crate::cli::arguments::request::Runs;
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
-use crate::cli::words::Words;
 use crate::environment::Environment;
 use raftbox_event::printable;
+use raftbox_event::units::Span;
 use std::io::{self, Write};
 use std::ops::Range;
 
@@ -25,9 +27,28 @@ pub(crate) const AFTER_TOUR: [(&str, &str); 3] = [
 
 /// Prints a command that raftbox runs on behalf of the user's command. The line goes to `err`, because `out` can be
 /// JSON.
-pub(crate) fn print_command(words: &Words, out: &mut dyn Write, err: &mut dyn Write) -> io::Result<()> {
+pub(crate) fn print_command(
+    runs: &Runs,
+    budget: Option<Span>,
+    out: &mut dyn Write,
+    err: &mut dyn Write,
+) -> io::Result<()> {
     out.flush()?;
-    writeln!(err, "{FAINT}running{FAINT:#} {words}")
+    let budget = budget.map(|budget| format!("   # --budget {budget}")).unwrap_or_default();
+    writeln!(err, "{FAINT}running{FAINT:#} {runs}{budget}")
+}
+
+/// Prints an error. It ignores a failed write, which it could report nowhere.
+pub(crate) fn print_error(error: &Error, err: &mut dyn Write) {
+    let text = error.to_string();
+    let messages = match error {
+        // This error has one line for each file that could not be written.
+        Error::File(_) => text.split('\n').collect(),
+        _ => vec![text.as_str()],
+    };
+    for message in messages {
+        drop(writeln!(err, "{ERROR}error{ERROR:#}: {message}"));
+    }
 }
 
 /// Prints the first line, which says what is tested.
@@ -75,8 +96,7 @@ pub(crate) fn print_next_after_failure(
         }
     } else {
         next.push(("raftbox shrink", "prints the few steps that it needs"));
-        // Only these two commands build their tests from sources.
-        if ["raftbox go ", "raftbox cargo "].iter().any(|start| failure.command.contains(start)) {
+        if failure.runs.subject.has_test_sources() {
             next.push(("raftbox debug at failure", "prints its stack with the variables"));
         }
     }
@@ -93,12 +113,13 @@ pub(crate) fn print_next_after_failure(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::subject::Subject;
 
     #[test]
     fn the_hint_for_keep_names_its_seed_among_several_causes() {
         let failure = LastFailure {
             kind: FailureKind::Violation,
-            command: "raftbox run chaos --seed 3".into(),
+            runs: Runs::new(Subject::Scenario("chaos".into())).only(3),
             property: "linearizability".into(),
             program: None,
             kept_file: None,

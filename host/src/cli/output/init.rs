@@ -78,7 +78,7 @@ pub(crate) fn print_next_commands(is_ready: bool, out: &mut dyn Write) -> io::Re
     let mut commands = Vec::new();
     if !is_ready {
         commands.push(("raftbox init", "repeats this report after your edits"));
-        commands.push(("raftbox cluster cluster.toml --profile calm --events", "prints all their output"));
+        commands.push(("raftbox test --profile calm --seeds 0 --events", "prints all their output"));
     }
     commands.push(("raftbox test", "runs the servers under faults"));
 

@@ -16,7 +16,7 @@ mod cases;
 use crate::cli::arguments::reports::{JunitForm, ReportOptions};
 use crate::cli::results::account::SeedAccount;
 use crate::{Error, Summary};
-use quick_junit::{Report, TestSuite};
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use raftbox_tools::files;
 
 /// The start of every report.
@@ -49,6 +49,20 @@ pub(crate) fn write_with_accounts(
         JunitForm::Cause => by_cause::suites(summaries, accounts, reports.batch.kept_file.as_deref()),
     };
     let xml = report(tool_name, reports.batch.set_suites(suites));
+    files::write_new("--junit", file, xml.as_bytes()).map(drop)
+}
+
+/// Adds the error that has ended a search of `raftbox test` to the report.
+pub(crate) fn write_error(reports: &ReportOptions, name: &str, error: &Error) -> Result<(), Error> {
+    let Some(file) = &reports.junit else { return Ok(()) };
+    let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
+    status.set_message(error.to_string());
+    let mut case = TestCase::new("error", status);
+    case.set_classname(name);
+    let mut suite = TestSuite::new(name);
+    suite.add_test_case(case);
+
+    let xml = report("test", reports.batch.add_suite(suite));
     files::write_new("--junit", file, xml.as_bytes()).map(drop)
 }
 

@@ -122,7 +122,7 @@ pub(crate) fn print_saved_cluster(
     if is_interrupted {
         result += ", then interrupted";
     }
-    writeln!(out, "{result}: raftbox cluster {}", quoted(&file.to_string_lossy()))
+    writeln!(out, "{result}: raftbox test {} --seeds {}", quoted(&file.to_string_lossy()), shrunk.plan.seed)
 }
 
 /// Returns the result as a line of JSON.

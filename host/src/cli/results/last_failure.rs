@@ -1,13 +1,16 @@
 //! The failure that `show`, `shrink`, `keep` and `replay` use if they get no argument. `work/last_failure.rs` stores
 //! one for each folder.
 //!
-//! The record is the command that repeats the failure, as raftbox has printed it. So it runs today's code, and the
-//! record cannot change what a seed means. A *kept file* is a regression test from `raftbox keep`.
+//! The record has only what the printed command has: a subject, a seed and flags. So it runs today's code, and it
+//! cannot change what a seed means. A *kept file* is a regression test from `raftbox keep`.
 
 use crate::Summary;
-use crate::cli::words::Words;
+use crate::cli::arguments::request::Runs;
+use crate::subject::Subject;
 use raftbox_scenario::judgement::Failure;
 use serde::{Deserialize, Serialize};
+
+pub(crate) const NO_FAILURE: &str = "raftbox knows no failure in this folder; `raftbox test` searches for one";
 
 /// The advice if the seed of the last failure passes.
 pub(crate) const PASSES_NOW: &str =
@@ -30,16 +33,14 @@ pub(crate) enum FailureKind {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct LastFailure {
     pub(crate) kind: FailureKind,
-    /// The command that repeats it.
-    pub(crate) command: String,
+    /// The run that repeats it.
+    pub(crate) runs: Runs,
     /// Its property or its test.
     pub(crate) property: String,
     /// The SHA-256 of the program, for a test. A cluster needs none: its saved events include the hashes of its
     /// programs.
-    #[serde(default)]
     pub(crate) program: Option<String>,
     /// The kept file whose search has found it.
-    #[serde(default)]
     pub(crate) kept_file: Option<String>,
 }
 
@@ -55,26 +56,21 @@ pub(crate) fn example(summary: &Summary, chosen: Option<u64>) -> Option<(u64, &F
 
 impl LastFailure {
     /// Returns the record of a cluster's failure, or `None` if a property was only undecided.
-    pub(crate) fn of_cluster(failure: &Failure, command: String) -> Option<Self> {
+    pub(crate) fn of_cluster(failure: &Failure, runs: Runs) -> Option<Self> {
         failure.event?;
         let kind = if failure.breach.is_some() { FailureKind::Violation } else { FailureKind::Unexplained };
-        Some(Self { kind, command, property: failure.property.clone(), program: None, kept_file: None })
+        Some(Self { kind, runs, property: failure.property.clone(), program: None, kept_file: None })
     }
 
-    /// Returns the record of the [`example`] of a search.
-    pub(crate) fn of_search(summary: &Summary, chosen: Option<u64>) -> Option<Self> {
+    /// Returns the record of the [`example`] of a search of these `runs`.
+    pub(crate) fn of_search(summary: &Summary, runs: &Runs, chosen: Option<u64>) -> Option<Self> {
         let (seed, failure) = example(summary, chosen)?;
-        Self::of_cluster(failure, summary.about.reproduction_command(seed)?)
+        Self::of_cluster(failure, runs.only(seed))
     }
 
     /// Whether `keep` can turn it into a kept file. That is impossible if it comes from one already, from a shared link
     /// (which brings its own code), or from `raftbox test` of a ready module (which has no sources).
     pub(crate) fn can_be_kept(&self) -> bool {
-        let words = self.words();
-        self.kept_file.is_none() && !words.has_flag("--link") && !words.has_verb("test")
-    }
-
-    pub(crate) fn words(&self) -> Words {
-        Words::of_printed(&self.command)
+        self.kept_file.is_none() && !matches!(self.runs.subject, Subject::Link { .. } | Subject::Module(_))
     }
 }

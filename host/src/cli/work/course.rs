@@ -5,7 +5,7 @@
 
 use crate::Error;
 use crate::checked_lesson::Checked;
-use crate::cli::arguments::course::Course;
+use crate::cli::arguments::request::{Outputs, Request};
 use crate::cli::interrupts;
 use crate::cli::output::bug_report;
 use crate::environment::Environment;
@@ -15,18 +15,19 @@ use raftbox_explain::watched_run;
 use raftbox_tools::error::wrong;
 use std::io::Write;
 
-/// Checks before the build whether the report and the page can be written.
-pub(crate) fn check_files(flags: &Course, environment: &Environment) -> Result<(), Error> {
-    bug_report::check_files(&flags.bug_report)?;
-    if let Some(file) = &flags.html {
+/// Checks before the build whether the page can be made.
+pub(crate) fn check_files(flags: &Outputs, environment: &Environment) -> Result<(), Error> {
+    if let Some(file) = &flags.paths.html {
         HtmlWriter::prepare(file, environment)?;
     }
     Ok(())
 }
 
 /// Returns an error if a flag needs a lab, and the program is none.
-pub(crate) fn check_is_lab(flags: &Course, runner: &Runner) -> Result<(), Error> {
-    let needs_lab = flags.faults || flags.html.is_some() || flags.bug_report.report.is_some();
+pub(crate) fn check_is_lab(request: &Request, runner: &Runner) -> Result<(), Error> {
+    let flags = &request.outputs;
+    let has_faults = request.runs.changes.scheduling.fault_steps.is_some();
+    let needs_lab = has_faults || flags.paths.html.is_some() || flags.bug_report.report.is_some();
     if runner.is_lab() || !needs_lab {
         return Ok(());
     }
@@ -40,7 +41,7 @@ pub(crate) fn check_is_lab(flags: &Course, runner: &Runner) -> Result<(), Error>
 
 /// Writes the report and the page of a seed, if the user wants them.
 pub(crate) fn write_report_and_page(
-    flags: &Course,
+    flags: &Outputs,
     runner: &Runner,
     seed: u64,
     has_failed: bool,
@@ -48,7 +49,7 @@ pub(crate) fn write_report_and_page(
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     // Both files need the events of the seed, so it runs again to record them.
-    let needs_events = flags.html.is_some() || (bug_report::is_wanted(&flags.bug_report) && has_failed);
+    let needs_events = flags.paths.html.is_some() || (bug_report::is_wanted(&flags.bug_report) && has_failed);
     let recording = if needs_events && interrupts::received().is_none() { runner.record_lab_run(seed)? } else { None };
 
     let mut account = recording.as_ref().and_then(|run| watched_run::account(&run.header(), &|| run.events()));
@@ -57,7 +58,7 @@ pub(crate) fn write_report_and_page(
     }
     bug_report::write(&flags.bug_report, account.iter(), out)?;
 
-    let Some(file) = &flags.html else { return Ok(()) };
+    let Some(file) = &flags.paths.html else { return Ok(()) };
     if interrupts::received().is_some() {
         return Ok(());
     }

@@ -4,6 +4,7 @@
 //! each statement.
 
 use crate::Error;
+use crate::cli::batch::Batch;
 use crate::cli::output::cover::{self, CoverFile};
 use crate::debug::convert;
 use crate::environment::Environment;
@@ -51,15 +52,22 @@ impl TestCoverage<'_> {
         Ok(Some(counter))
     }
 
-    pub(crate) fn add(&mut self, counter: &LineCounter) {
+    pub(crate) fn add(&mut self, counter: &LineCounter, batch: &Batch) {
+        counter.add_to(&mut batch.coverage());
         counter.add_to(&mut self.sum);
     }
 
-    /// Prints the sum, and writes its files.
-    pub(crate) fn report(&self, is_text: bool, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
+    /// Prints the sum, and writes the files, which also have the earlier searches of the batch.
+    pub(crate) fn report(
+        &self,
+        batch: &Batch,
+        is_text: bool,
+        environment: &Environment,
+        out: &mut dyn Write,
+    ) -> Result<(), Error> {
         if self.is_wanted {
             cover::print(&self.sum, None, is_text, environment, out)?;
         }
-        files::all_written(self.files.iter().map(|file| file.write(&self.sum)).collect::<Vec<_>>())
+        files::all_written(self.files.iter().map(|file| file.write(&batch.coverage())).collect::<Vec<_>>())
     }
 }

@@ -56,7 +56,7 @@ pub(crate) fn write(
                     format!("Seed {seed} of {}, with aimed faults after it violates {}", built.name, breach.property);
                 write_cluster("--harm", file, run.clone(), &title)?;
                 writeln!(out, "seed {seed} does harm with {} more steps: {}", run.before, printable(&run.what))?;
-                return Ok(writeln!(out, "to see it: raftbox cluster {}", quoted(&file_name))?);
+                return Ok(writeln!(out, "to see it: raftbox test {} --seeds {}", quoted(&file_name), run.plan.seed)?);
             }
         }
     }

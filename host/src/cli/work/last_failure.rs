@@ -1,19 +1,19 @@
 //! Remembers the last failure in each folder, for `show`, `shrink`, `keep` and `replay` without an argument.
 //!
-//! The record is the command that repeats the failure. It lies in the cache, because programs see their own folder: a
-//! file there could change their runs. For a cluster, `last_events` also keeps the events of the failure.
+//! The record lies in the cache, because programs see their own folder: a file
+//! there could change their runs. For a cluster, `last_events` also keeps the events of the failure.
 
 use super::last_events;
 use super::plan::{PreparedRun, RunSource};
 use super::project::folder_hash;
 use crate::Error;
-use crate::cli::arguments::command_line::{Cli, Command};
+use crate::cli::arguments::request::Runs;
+use crate::cli::arguments::subject_flags;
 use crate::cli::output::frame;
-use crate::cli::results::last_failure::{FailureKind, LastFailure};
-use crate::cli::words::Words;
-use crate::cluster::Built;
+use crate::cli::results::last_failure::{FailureKind, LastFailure, NO_FAILURE};
+use crate::cluster::{Built, Recipe};
 use crate::environment::Environment;
-use clap::Parser as _;
+use crate::subject::Subject;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::cache;
 use raftbox_tools::error::wrong;
@@ -34,13 +34,16 @@ pub(crate) fn remember_one_of(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     last_events::forget(environment);
-    if let Some(file) = file(environment) {
-        cache::keep(&file, &serde_json::to_vec(failure)?);
+    if let Some(file) = file(environment)
+        && let Ok(record) = serde_json::to_vec(failure)
+    {
+        cache::keep(&file, &record);
     }
 
     // The cache can be missing or read-only. A bare command would then take nothing, or an older failure.
-    if !recall(environment).is_ok_and(|stored| stored.command == failure.command) {
-        return frame::print_next(&[(&failure.command, "repeats the failure")], out);
+    let command = failure.runs.to_string();
+    if !recall(environment).is_ok_and(|stored| stored.runs.to_string() == command) {
+        return frame::print_next(&[(&command, "repeats the failure")], out);
     }
     frame::print_next_after_failure(failure, seed_among_several, out)
 }
@@ -49,7 +52,7 @@ pub(crate) fn remember_one_of(
 pub(crate) fn recall(environment: &Environment) -> Result<LastFailure, Error> {
     let bytes = file(environment).and_then(|file| fs::read(file).ok()).unwrap_or_default();
     let stored = cache::intact(&bytes).and_then(|json| serde_json::from_slice(json).ok());
-    stored.ok_or_else(|| wrong("raftbox knows no failure in this folder; `raftbox test` searches for one"))
+    stored.ok_or_else(|| wrong(NO_FAILURE))
 }
 
 /// Builds the cluster of a violation, and returns it with the header of the run that has failed.
@@ -59,34 +62,38 @@ pub(crate) fn build(
     err: &mut dyn Write,
 ) -> Result<(Built, Header), Error> {
     if failure.kind == FailureKind::Violation
-        && let Some(cluster) = build_cluster(&failure.words(), environment, err)?
+        && let Some(cluster) = build_cluster(&failure.runs, environment, err)?
     {
         return Ok(cluster);
     }
     Err(wrong(format!(
         "the last failure ({}) violates no property, so it has no account; this repeats it:\n  {}",
-        failure.property, failure.command
+        failure.property, failure.runs
     )))
 }
 
-/// Builds the cluster of a command that runs one seed, and returns it with the header of that run. Returns `None` for
-/// other commands.
+/// Builds the cluster of one run, and returns it with the header of that run. Returns `None` for tests and searches.
 pub(crate) fn build_cluster(
-    words: &Words,
+    runs: &Runs,
     environment: &Environment,
     err: &mut dyn Write,
 ) -> Result<Option<(Built, Header)>, Error> {
-    match Cli::try_parse_from(words.arguments()).ok().and_then(|cli| cli.command) {
-        Some(Command::Run(args)) => {
+    match &runs.subject {
+        _ if runs.seeds.is_some() && runs.chosen_seed().is_none() => Ok(None),
+        // A link has its own seed.
+        Subject::Link { .. } if runs.seeds.is_some() => Ok(None),
+        Subject::Scenario(_) | Subject::Link { .. } => {
+            let args = subject_flags::parse_run(&[])?.repeating(runs)?;
             let PreparedRun { built, header, .. } = RunSource::of(&args)?.build(&args, environment, err)?;
             Ok(Some((built, header)))
         }
-        Some(Command::Cluster(args)) => {
-            let built = args.recipe()?.build(environment, err)?;
-            let header = built.header(args.flags.options.single_seed().unwrap_or(built.default_seed()));
+        Subject::Cluster(name) => {
+            let is_file = true;
+            let built = Recipe::read(name, is_file, &runs.changes)?.build(environment, err)?;
+            let header = built.header(runs.chosen_seed().unwrap_or(built.default_seed()));
             Ok(Some((built, header)))
         }
-        _ => Ok(None),
+        Subject::Module(_) | Subject::Go(_) | Subject::Cargo(_) => Ok(None),
     }
 }
 

@@ -1,15 +1,12 @@
 //! Builds the Go or Rust tests of the last failure again, for `debug` and `keep`.
-//!
-//! The record of a failure is the command that repeats it, such as `raftbox go test ./queue --seeds 7`. This file
-//! parses that command as `go test` or `cargo test` would, and builds its programs from today's sources.
 
 use crate::Error;
-use crate::cli::arguments::{cargo, go, tool_flags};
 use crate::cli::results::last_failure::LastFailure;
 use crate::compilers::find_go;
 use crate::environment::Environment;
+use crate::subject::{GoTests, Subject};
 use crate::test::build::{build_cargo_test_for_debugger, build_cargo_tests, build_go_package};
-use crate::test::{Binary, Compiled, Runner, Scheduling};
+use crate::test::{Binary, Compiled, Runner};
 use raftbox_toolchain::debug::Variant;
 use raftbox_tools::error::wrong;
 use std::io;
@@ -33,14 +30,14 @@ impl<'a> LastTest<'a> {
         other_seed: Option<u64>,
         environment: &'a Environment,
     ) -> Result<Option<Self>, Error> {
-        let words = failure.words().to_strings();
-        let tests = match words.split_first() {
-            Some((tool, words)) if tool == "go" => build_go_tests(words, environment)?,
-            Some((tool, words)) if tool == "cargo" => build_rust_tests(words, environment)?,
+        let tests = match &failure.runs.subject {
+            Subject::Go(tests) => build_go_tests(tests, environment)?,
+            Subject::Cargo(words) => Some(build_rust_tests(words.clone(), environment)?),
             _ => None,
         };
-        let Some(BuiltTests { binaries, seed, scheduling, variants, build }) = tests else { return Ok(None) };
-        let seed = other_seed.unwrap_or(seed);
+        let Some(BuiltTests { binaries, variants, build }) = tests else { return Ok(None) };
+        let seed = other_seed.unwrap_or(failure.runs.seed_range().start);
+        let scheduling = &failure.runs.changes.scheduling;
 
         // `cargo test` can have several programs. If none has this failure any more, the one with another failure is
         // next best.
@@ -56,7 +53,7 @@ impl<'a> LastTest<'a> {
         // Prefer the program with the original failure, and then one with any failure. `false` sorts first.
         let best =
             candidates.into_iter().min_by_key(|(test, _)| (test.as_ref() != Some(&failure.property), test.is_none()));
-        let (test, runner) = best.ok_or_else(|| wrong(format!("`{}` runs no test", failure.command)))?;
+        let (test, runner) = best.ok_or_else(|| wrong(format!("`{}` runs no test", failure.runs)))?;
         Ok(Some(Self { runner, seed, test, variants, build }))
     }
 }
@@ -67,16 +64,13 @@ pub(crate) type BuildTest<'a> = Box<dyn Fn(&str, Variant) -> Result<raftbox_tool
 /// The programs of a command that repeats a seed of tests.
 struct BuiltTests<'a> {
     binaries: Vec<Binary>,
-    seed: u64,
-    scheduling: Scheduling,
     variants: Vec<Variant>,
     build: BuildTest<'a>,
 }
 
-fn build_go_tests<'a>(words: &[String], environment: &'a Environment) -> Result<Option<BuiltTests<'a>>, Error> {
+fn build_go_tests<'a>(tests: &GoTests, environment: &'a Environment) -> Result<Option<BuiltTests<'a>>, Error> {
     let no_output = &mut io::sink();
-    let Some((test, go_words)) = tool_flags::parse::<go::Test>(words, no_output)? else { return Ok(None) };
-    let flags = test.go_flags(go_words)?;
+    let flags = tests.flags()?;
     let go = find_go(&flags, environment, no_output)?;
 
     // The command of a failure names one package.
@@ -84,8 +78,6 @@ fn build_go_tests<'a>(words: &[String], environment: &'a Environment) -> Result<
     let (binary, _) = build_go_package(&go, &flags, &package, environment, no_output)?;
     Ok(Some(BuiltTests {
         binaries: vec![binary],
-        seed: test.options.seed_range().start,
-        scheduling: Scheduling { fault_steps: test.course.fault_steps(), ..test.options.scheduling() },
         variants: vec![Variant::Unoptimised, Variant::Optimised],
         build: Box::new(move |_, variant| {
             // `true` builds the tests of the package, and not its program.
@@ -94,15 +86,11 @@ fn build_go_tests<'a>(words: &[String], environment: &'a Environment) -> Result<
     }))
 }
 
-fn build_rust_tests<'a>(words: &[String], environment: &'a Environment) -> Result<Option<BuiltTests<'a>>, Error> {
-    let no_output = &mut io::sink();
-    let Some((test, cargo_words)) = tool_flags::parse::<cargo::Test>(words, no_output)? else { return Ok(None) };
-    Ok(Some(BuiltTests {
-        binaries: build_cargo_tests(Path::new("."), &cargo_words, environment, no_output)?,
-        seed: test.options.seed_range().start,
-        scheduling: test.options.scheduling(),
+fn build_rust_tests(cargo_words: Vec<String>, environment: &Environment) -> Result<BuiltTests<'_>, Error> {
+    Ok(BuiltTests {
+        binaries: build_cargo_tests(Path::new("."), &cargo_words, environment, &mut io::sink())?,
         // Tests are not optimised, unless the user asks for that.
         variants: vec![Variant::Unoptimised, Variant::LinesOnly],
         build: Box::new(move |name, variant| build_cargo_test_for_debugger(&cargo_words, name, variant, environment)),
-    }))
+    })
 }

@@ -1,24 +1,30 @@
 //! Finds the user's project in the current folder or above it, and chooses its searches for `test`.
 //!
-//! A *search* is a command that runs many seeds. A *guest* is a Raft node written for raftbox. It is a Rust crate, or a
+//! A *search* runs many seeds of the same code. A *guest* is a Raft node written for raftbox. It is a Rust crate, or a
 //! *script* in JavaScript.
 
 use crate::Error;
-use crate::cli::words::Words;
+use crate::cli::arguments::request::Runs;
 use crate::cluster::guests::Guests;
 use crate::cluster::scripts::is_script;
 use crate::environment::quoted;
+use crate::subject::{GoTests, Subject};
+use raftbox_event::units::Span;
 use raftbox_gate::script::FILE_NAME;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::hunt::ledger::short_hash;
 use std::fs;
 use std::io::{self, Write};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use toml::{Table, Value};
 
 /// The name of the cluster file that `raftbox new` and `raftbox init` write.
 pub(crate) const CLUSTER_FILE: &str = "cluster.toml";
+
+/// One minute.
+const BUDGET_OF_TESTS: Span = Span(60_000_000);
 
 /// The code that a folder has to test. The paths are relative to the current folder.
 pub(crate) enum Project {
@@ -26,6 +32,29 @@ pub(crate) enum Project {
     Guest(PathBuf),
     GoTests,
     RustTests,
+}
+
+/// A search before the user's flags apply.
+pub(crate) struct DefaultSearch {
+    pub(crate) runs: Runs,
+    /// Its seeds and its budget, unless the user chooses seeds.
+    pub(crate) seeds: Option<Range<u64>>,
+    pub(crate) budget: Option<Span>,
+    /// Whether the user has named its subject.
+    pub(crate) is_named: bool,
+}
+
+impl DefaultSearch {
+    pub(crate) fn new(subject: Subject, seed_count: u64) -> Self {
+        Self { runs: Runs::new(subject), seeds: Some(0..seed_count), budget: None, is_named: false }
+    }
+
+    /// Returns the search of a scenario. Without a guest, it runs the built-in node.
+    pub(crate) fn of_scenario(name: &str, guest: Option<PathBuf>, seed_count: u64) -> Self {
+        let mut search = Self::new(Subject::Scenario(name.to_owned()), seed_count);
+        search.runs.changes.guest = guest;
+        search
+    }
 }
 
 impl Project {
@@ -57,37 +86,24 @@ impl Project {
         }
     }
 
-    /// Returns the command line of each search for this project. The user's `flags` replace the defaults chosen here.
-    pub(crate) fn searches(&self, flags: &Words) -> Vec<Words> {
-        let has_seeds = flags.has_seeds();
-        let search = |command: &[&str], defaults: &[[&str; 2]]| {
-            let mut words = Words::new(command);
-            for [flag, value] in defaults {
-                if !has_seeds && !flags.has_flag(flag) {
-                    words = words.with(&Words::new(&[flag, value]));
-                }
-            }
-            words.with(flags)
-        };
-
+    /// Returns the searches of this project.
+    pub(crate) fn searches(&self) -> Vec<DefaultSearch> {
         // One seed of a test suite takes anything from a millisecond to minutes, so tests also get a budget.
-        let of_tests = [["--seeds", "0..100"], ["--budget", "1m"]];
+        let of_tests = |subject| DefaultSearch { budget: Some(BUDGET_OF_TESTS), ..DefaultSearch::new(subject, 100) };
         match self {
-            Self::Cluster(file) => vec![search(&["cluster", &file.to_string_lossy()], &[["--seeds", "0..20"]])],
-            Self::Guest(folder) => {
+            Self::Cluster(file) => vec![DefaultSearch::new(Subject::Cluster(file.to_string_lossy().into_owned()), 20)],
+            Self::Guest(guest) => {
+                // A script is several times slower than compiled code.
+                let [deep_seeds, chaos_seeds] = if is_script(guest) { [100, 20] } else { [200, 100] };
                 // The scenario `deep` comes first, because its failures have few steps. The scenario `chaos` is needed
                 // too, because only it has racing timers and bad networks.
-                let guest = &folder.to_string_lossy();
-                // A script is several times slower than compiled code.
-                let [deep_seeds, chaos_seeds] =
-                    if is_script(folder) { ["0..100", "0..20"] } else { ["0..200", "0..100"] };
                 vec![
-                    search(&["hunt", "deep", "--guest", guest], &[["--seeds", deep_seeds]]),
-                    search(&["hunt", "chaos", "--guest", guest], &[["--seeds", chaos_seeds]]),
+                    DefaultSearch::of_scenario("deep", Some(guest.clone()), deep_seeds),
+                    DefaultSearch::of_scenario("chaos", Some(guest.clone()), chaos_seeds),
                 ]
             }
-            Self::GoTests => vec![search(&["go", "test", "./..."], &of_tests)],
-            Self::RustTests => vec![search(&["cargo", "test"], &of_tests)],
+            Self::GoTests => vec![of_tests(Subject::Go(GoTests::new(vec!["./...".into()])))],
+            Self::RustTests => vec![of_tests(Subject::Cargo(Vec::new()))],
         }
     }
 }
@@ -115,7 +131,7 @@ fn cluster_file(folder: &Path) -> Result<Option<PathBuf>, Error> {
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
         let file = PathBuf::from(entry.file_name());
         let is_toml = file.extension().is_some_and(|extension| extension == "toml") && file.is_file();
-        if is_toml && read_toml(&file).is_some_and(|table| table.contains_key("program")) {
+        if is_toml && is_cluster_file(&file) {
             found.push(file);
         }
     }
@@ -155,6 +171,11 @@ fn is_guest_crate(folder: &Path) -> bool {
 /// Returns the guest in the current folder or above it.
 pub(crate) fn enclosing_guest() -> Option<PathBuf> {
     enclosing_folders().find_map(|folder| if is_guest_crate(&folder) { Some(folder) } else { script_in(&folder) })
+}
+
+/// Whether a file describes a cluster of servers.
+pub(crate) fn is_cluster_file(file: &Path) -> bool {
+    read_toml(file).is_some_and(|table| table.contains_key("program"))
 }
 
 /// Whether a file is a scenario of Raft guests, and no cluster file. A file with a mistake in its syntax is neither.

@@ -6,15 +6,16 @@
 
 use crate::Error;
 use crate::cli::arguments::debug::RunChoice;
+use crate::cli::arguments::request::Runs;
 use crate::cli::output::paint::FAINT;
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
-use crate::cli::words::Words;
 use crate::cli::work::last_events;
 use crate::cli::work::last_failure::{self, build_cluster};
 use crate::cli::work::last_test::LastTest;
 use crate::cluster::{Nodes, Servers};
 use crate::debug::{Build, Choice, Target, Violation, compile_programs};
 use crate::environment::Environment;
+use crate::subject::Subject;
 use raftbox_debug::Session;
 use raftbox_event::printable;
 use raftbox_scenario::plan::sha256;
@@ -69,30 +70,31 @@ fn find<'a>(choice: &RunChoice, environment: &'a Environment, err: &mut dyn Writ
         return find_in_file(file, choice.property.as_deref(), environment);
     }
     if let Some(file) = &choice.cluster {
-        return find_in_cluster(choice, &Words(vec!["cluster".into(), file.into()]), None, environment, err);
+        let runs = Runs::new(Subject::Cluster(file.to_string_lossy().into_owned()));
+        return find_in_cluster(choice, &runs, None, environment, err);
     }
 
     let failure = last_failure::recall(environment)?;
     match failure.kind {
         FailureKind::Test | FailureKind::Lab => find_in_tests(choice, &failure, environment),
         FailureKind::Violation | FailureKind::Unexplained => {
-            find_in_cluster(choice, &failure.words(), Some(&failure), environment, err)
+            find_in_cluster(choice, &failure.runs, Some(&failure), environment, err)
         }
     }
 }
 
-/// Returns the run of one seed of a cluster. `words` is the command line that runs it.
+/// Returns the run of one seed of a cluster.
 fn find_in_cluster<'a>(
     choice: &RunChoice,
-    words: &Words,
+    runs: &Runs,
     failure: Option<&LastFailure>,
     environment: &'a Environment,
     err: &mut dyn Write,
 ) -> Result<Found<'a>, Error> {
     // The search that found the last failure has already printed the warnings of this build.
     let warnings: &mut dyn Write = if failure.is_some() { &mut io::sink() } else { err };
-    let (built, mut header) = build_cluster(words, environment, warnings)?
-        .ok_or_else(|| wrong(format!("the debugger cannot repeat `{words}`")))?;
+    let (built, mut header) = build_cluster(runs, environment, warnings)?
+        .ok_or_else(|| wrong(format!("the debugger cannot repeat `{runs}`")))?;
 
     // With another seed, this is no longer the run of the last failure.
     let failure = failure.filter(|_| choice.seed.is_none_or(|seed| seed == header.plan.seed));
@@ -114,9 +116,8 @@ fn find_in_tests<'a>(
     failure: &LastFailure,
     environment: &'a Environment,
 ) -> Result<Found<'a>, Error> {
-    let last_test = LastTest::build(failure, choice.seed, environment)?.ok_or_else(|| {
-        wrong(format!("the debugger needs sources in Go or Rust, and `{}` has none", failure.command))
-    })?;
+    let last_test = LastTest::build(failure, choice.seed, environment)?
+        .ok_or_else(|| wrong(format!("the debugger needs sources in Go or Rust, and `{}` has none", failure.runs)))?;
     let LastTest { runner, seed, test, variants, build } = last_test;
 
     let name = runner.binary.name.clone();
@@ -128,7 +129,7 @@ fn find_in_tests<'a>(
     };
     let title = format!("seed {seed} of {name}: {result}");
 
-    let key = format!("{} {program} {:?} {title}", failure.command, runner.binary.settings.environment);
+    let key = format!("{} {program} {:?} {title}", failure.runs, runner.binary.settings.environment);
     let subject = runner.into_subject(seed, test.as_deref())?;
     let build: Build<'a> = Box::new(move |variant| Ok(vec![build(&name, variant)?]));
     Ok(Found {

@@ -6,26 +6,24 @@
 
 use super::draft::{Draft, Ending, Keeping, RUNS_OF_OTHERS, split_off_candidate};
 use crate::Error;
+use crate::cli::arguments::request::Runs;
 use crate::cli::results::last_failure::PASSES_NOW;
-use crate::cli::words::Words;
 use crate::cli::work::last_test::LastTest;
 use crate::cli::work::project::Project;
 use crate::paths::{folder_of, relative_path};
+use crate::subject::{Subject, join_tool_words, split_at_arguments};
 use crate::test::{KeptSchedule, Scheduling};
 use raftbox_scenario::kept::Kept;
+use raftbox_scenario::schedule::Overrides;
 use raftbox_tools::error::wrong;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-
-/// The flags that the keys `seeds` and `schedule` replace.
-const REPLACED_FLAGS: [&str; 8] =
-    ["--seeds", "--look", "--oversleep", "--late", "--loop-pause", "--order", "--interrupt", "--vary"];
 
 /// Builds the tests of the last failure again, and searches for their kept file.
 pub(crate) fn draft(keeping: &Keeping<'_>, err: &mut dyn Write) -> Result<Ending, Error> {
     let failure = keeping.failure;
     let Some(LastTest { runner, seed, test, .. }) = LastTest::build(failure, None, keeping.environment)? else {
-        return Err(wrong(format!("a kept file refers to sources in Go or Rust, and `{}` has none", failure.command)));
+        return Err(wrong(format!("a kept file refers to sources in Go or Rust, and `{}` has none", failure.runs)));
     };
     if test.as_ref() != Some(&failure.property) {
         return Err(wrong(PASSES_NOW));
@@ -45,7 +43,7 @@ fn draft_of(keeping: &Keeping<'_>, path: PathBuf, KeptSchedule { measured, filte
 
     let schedule = overrides.settings().into_iter().map(|(key, value)| (key.replace('_', "-"), value)).collect();
     let kept = Kept {
-        test: command_with_filter(keeping.failure.words(), &filter),
+        test: command_with_filter(&keeping.failure.runs, &filter),
         folder: Some(relative_path(folder_of(&path), current_folder).to_string_lossy().into_owned()),
         must_run,
         schedule,
@@ -58,45 +56,61 @@ fn draft_of(keeping: &Keeping<'_>, path: PathBuf, KeptSchedule { measured, filte
 }
 
 /// Returns the words of a command without its seed and its schedule, and with the words that select one test.
-fn command_with_filter(mut command: Words, filter: &[String]) -> Vec<String> {
-    command.take_flags(&REPLACED_FLAGS);
-    if filter.is_empty() {
-        return command.to_strings();
+fn command_with_filter(runs: &Runs, filter: &[String]) -> Vec<String> {
+    let mut subject = runs.subject.clone();
+    match &mut subject {
+        Subject::Go(tests) if !filter.is_empty() => tests.words = join_tool_words(&without_run(&tests.words), filter),
+        Subject::Cargo(words) if !filter.is_empty() => {
+            // The filter of Rust is for the test program, which refuses a second `--exact`.
+            words.retain(|word| !filter.contains(word));
+            *words = join_tool_words(words, &[&["--".to_owned()], filter].concat());
+        }
+        _ => {}
     }
 
-    if command.has_verb("go") {
-        command.take_flags(&["-run", "--run", "-test.run"]);
-        return command.with(&Words(filter.iter().map(Into::into).collect())).to_strings();
-    }
+    let scheduling = Scheduling { overrides: Overrides::default(), ..runs.changes.scheduling.clone() };
+    let [before, after] = subject.words();
+    [before, scheduling.words(), after].concat()
+}
 
-    // The filter of Rust is for the test program, which refuses a second `--exact`.
-    let mut words = command.to_strings();
-    words.retain(|word| !filter.contains(word));
-    if !words.iter().any(|word| word == "--") {
-        words.push("--".into());
+/// Returns the words for `go test` without the flag `-run` and its value.
+fn without_run(words: &[String]) -> Vec<String> {
+    let is_run = |name: &str| ["-run", "--run", "-test.run"].contains(&name);
+    let (flags, arguments) = split_at_arguments(words);
+
+    let mut others = Vec::new();
+    let mut flags = flags.iter();
+    while let Some(word) = flags.next() {
+        if is_run(word) {
+            flags.next();
+        } else if !word.split_once('=').is_some_and(|(name, _)| is_run(name)) {
+            others.push(word.clone());
+        }
     }
-    words.extend_from_slice(filter);
-    words
+    [&others, arguments].concat()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::subject::GoTests;
+    use raftbox_event::units::Span;
 
     #[test]
     fn the_command_of_a_kept_test_selects_only_that_test() {
-        for (command, filter, expected) in [
+        let words = |text: &str| Vec::from_iter(text.split(' ').map(String::from));
+        for (subject, filter, expected) in [
             (
-                "go test ./q --seeds 7 --late 1ms -run Pop -args x",
+                Subject::Go(GoTests::new(words("./q -run Pop -run=Push -args x"))),
                 "-run ^TestPop$",
-                "go test ./q -run ^TestPop$ -args x",
+                "go test ./q --schedule 7 -run ^TestPop$ -args x",
             ),
-            ("cargo test --seeds 7 -p q", "--exact a::pop", "cargo test -p q -- --exact a::pop"),
-            ("cargo test --seeds 7 a::pop -- --exact", "--exact a::pop", "cargo test -- --exact a::pop"),
+            (Subject::Cargo(words("-p q")), "--exact a::pop", "cargo test -p q -- --exact a::pop"),
+            (Subject::Cargo(words("a::pop -- --exact")), "--exact a::pop", "cargo test -- --exact a::pop"),
         ] {
-            let filter = Vec::from_iter(filter.split(' ').map(String::from));
-            let words = command_with_filter(Words::of_printed(&format!("raftbox {command}")), &filter);
-            assert_eq!(words.join(" "), expected);
+            let mut runs = Runs::new(subject).only(7);
+            runs.changes.scheduling.overrides.late = Some(Span(1_000));
+            assert_eq!(command_with_filter(&runs, &words(filter)).join(" "), expected);
         }
     }
 }

@@ -10,6 +10,7 @@
 
 use super::request::ClusterSearch;
 use super::shrink;
+use crate::cli::arguments::request::Runs;
 use crate::cli::arguments::run_files::Questions;
 use crate::cli::interrupts;
 use crate::cli::output::annotation::{self, Location};
@@ -84,7 +85,7 @@ impl FinishedSearch<'_> {
         }
 
         // The files show the first failing seed, or the only seed. A shrunk walk replaces that example.
-        let mut example: Option<Header> = examples::to_save(summary).map(|seed| built.header(seed));
+        let mut example: Option<Header> = self.seed_to_save().map(|seed| built.header(seed));
         if let Some(walk) = walk {
             match self.shrink_and_print_walk(walk, explainer, out) {
                 Ok(Some(shrunk)) => {
@@ -122,6 +123,14 @@ impl FinishedSearch<'_> {
         self.conclude(walk, out)?;
         project::warn_of_untested_guest(built.nodes.guests(), explainer.err)?;
         Ok(())
+    }
+
+    /// Returns the seed for the files of one run. Several searches share those files, so there a pass gets none.
+    fn seed_to_save(&self) -> Option<u64> {
+        if self.request.execution.reports.batch.has_several_searches {
+            return self.summary.first();
+        }
+        examples::to_save(self.summary)
     }
 
     /// Returns the best example among the failing walks, if this is a search of walks.
@@ -261,12 +270,14 @@ impl FinishedSearch<'_> {
         saved_files::save(request.files_folder, summary.first(), &files_at_failure, request.is_text(), out)
     }
 
-    /// For `--cover`: prints the functions that never ran, and writes the file.
+    /// For `--cover`: prints the functions that never ran, and writes the file of all searches so far.
     fn report_coverage(&self, out: &mut dyn Write) -> Result<(), Error> {
         let Some((file, counted)) = self.cover else { return Ok(()) };
         let coverage = counted.coverage();
         cover::print(&coverage, Some(&self.built.scenario), self.request.is_text(), self.printer.environment, out)?;
-        file.write(&coverage)
+        let mut sum = self.request.execution.reports.batch.coverage();
+        counted.add_to(&mut sum);
+        file.write(&sum)
     }
 
     /// For `--share`: prints the link to the first failing run, or to the only one.
@@ -306,11 +317,14 @@ impl FinishedSearch<'_> {
 
         let environment = self.printer.environment;
         let chosen_seed = walk.map(|walk| walk.seed);
+        let changes = self.built.changes_to_repeat().of_flags();
+        let runs =
+            Runs { subject: changes.subject_to_repeat(self.request.tool, &self.built.name), seeds: None, changes };
         if let Some((seed, failure)) = last_failure::example(self.summary, chosen_seed)
-            && let Some(last_failure) = LastFailure::of_search(self.summary, chosen_seed)
+            && let Some(last_failure) = LastFailure::of_search(self.summary, &runs, chosen_seed)
         {
             let last_failure = LastFailure { kept_file: self.built.kept_file(), ..last_failure };
-            self.request.execution.reports.batch.set_last_failure(&last_failure);
+            self.request.execution.reports.batch.add_failure(&last_failure);
             let seed_among_several = (self.summary.causes_by_frequency().len() > 1).then_some(seed);
             work::last_failure::remember_one_of(
                 &last_failure,

@@ -9,9 +9,8 @@ use crate::cli::arguments::comparison::Comparison;
 use crate::cli::arguments::execution::Execution;
 use crate::cli::arguments::measuring::Measuring;
 use crate::cli::arguments::output_options::OutputOptions;
-use crate::cli::arguments::program_options::Options;
+use crate::cli::arguments::request::Request;
 use crate::cli::arguments::run_files::{OutputPaths, Questions, Sharing};
-use crate::cli::arguments::search_flags::SearchFlags;
 use crate::cli::work::{seeds, sharing};
 use crate::cluster::{Built, Changes};
 use crate::tool::Tool;
@@ -55,7 +54,40 @@ pub(crate) struct ClusterSearch<'a> {
     pub(crate) comparison: Option<&'a Comparison>,
 }
 
-impl ClusterSearch<'_> {
+impl<'a> ClusterSearch<'a> {
+    /// Returns the search of a request. `name` is its scenario or file, as the user wrote it.
+    pub(crate) fn new(request: &'a Request, tool: Tool, name: &'a str) -> Self {
+        let Request { runs, execution, outputs } = request;
+        let single_run_output = OutputOptions {
+            events: outputs.events,
+            // Here `--quiet` keeps the timeline of a failing run, so the search applies that flag itself.
+            quiet: false,
+            verbose: execution.reports.verbose,
+            format: execution.reports.format,
+            filter: outputs.filter.clone(),
+        };
+        let shrunk_file = outputs.shrunk_cluster.as_deref().map(Destination::File);
+
+        Self {
+            tool,
+            single_run_output,
+            name,
+            changes: runs.changes.clone(),
+            seeds: runs.seeds.clone(),
+            execution,
+            is_quiet: outputs.quiet,
+            bug_report: &outputs.bug_report,
+            questions: &outputs.questions,
+            shrink: shrunk_file.or(outputs.shrink.shrink.then_some(Destination::Output)),
+            harm_file: outputs.harm.as_deref(),
+            paths: &outputs.paths,
+            files_folder: outputs.save_files.as_deref(),
+            sharing: &outputs.sharing,
+            measuring: &outputs.measuring,
+            comparison: outputs.comparison.as_ref(),
+        }
+    }
+
     /// Refuses the flags that do not fit `--compare`.
     pub(crate) fn check_comparison(&self) -> Result<(), Error> {
         if seeds::cover_file(self.execution)?.is_some() {
@@ -120,42 +152,5 @@ impl ClusterSearch<'_> {
 
     pub(crate) fn seed_range(&self, built: &Built) -> Range<u64> {
         self.seeds.clone().unwrap_or(built.default_seed()..built.default_seed().saturating_add(1))
-    }
-}
-
-/// Returns the search that the flags ask for. `name` is its scenario or file, as the user wrote it.
-pub(crate) fn of_flags<'a>(
-    flags: &'a SearchFlags,
-    tool: Tool,
-    name: &'a str,
-    shrink: Option<Destination<'a>>,
-) -> ClusterSearch<'a> {
-    let Options { seeds, execution, save_files, .. } = &flags.options;
-    let single_run_output = OutputOptions {
-        events: flags.events,
-        // Here `--quiet` keeps the timeline of a failing run, so the search applies that flag itself.
-        quiet: false,
-        verbose: execution.reports.verbose,
-        format: execution.reports.format,
-        filter: flags.filter.clone(),
-    };
-
-    ClusterSearch {
-        tool,
-        single_run_output,
-        name,
-        changes: flags.changes(),
-        seeds: seeds.clone(),
-        execution,
-        is_quiet: flags.quiet,
-        bug_report: &flags.bug_report,
-        questions: &flags.questions,
-        shrink,
-        harm_file: flags.harm.as_deref(),
-        paths: &flags.paths,
-        files_folder: save_files.as_deref(),
-        sharing: &flags.sharing,
-        measuring: &flags.measuring,
-        comparison: flags.comparison.compare.as_ref(),
     }
 }

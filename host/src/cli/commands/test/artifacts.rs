@@ -3,7 +3,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `junit.xml` | a case for each kept file and each cause |
-//! | `repeat.sh` | the command that repeats the last failure, in a checkout of the same commit |
+//! | `repeat.sh` | the command that repeats the first failure, in a checkout of the same commit |
 //! | `failure.svg` | its picture |
 //! | `failure.md` | its account; a Go or Rust test has none |
 //! | `failure.run` | the run of a cluster, which repeats without any sources |
@@ -13,11 +13,9 @@
 
 use crate::Error;
 use crate::cli::arguments::bug_report::BugReport;
-use crate::cli::commands::nested::Dispatch;
-use crate::cli::commands::show;
+use crate::cli::commands::show::{self, Drawing};
 use crate::cli::output::bug_report;
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
-use crate::cli::words::Words;
 use crate::cli::work::last_failure;
 use crate::environment::Environment;
 use raftbox_event::printable;
@@ -41,32 +39,26 @@ const REPORT: &str = "failure.md";
 
 const RUN_FILE: &str = "failure.run";
 
-/// Creates the folder before the first build. Returns the flags with those for the JUnit report.
-pub(crate) fn prepare(folder: &Path, mut flags: Words) -> Result<Words, Error> {
+/// Creates the folder before the first build.
+pub(crate) fn prepare(folder: &Path) -> Result<(), Error> {
     // Beside a new pass, the files of an old failure would mislead.
     if let Some(name) = [SCRIPT, PICTURE, REPORT, RUN_FILE].into_iter().find(|name| folder.join(name).exists()) {
         let why = format!("it has {name} from an earlier failure; remove this folder, or use another one");
         return Err(wrong(format!("{FLAG} {}: {why}", folder.display())));
     }
     fs::create_dir_all(folder).map_err(|error| wrong(format!("{FLAG} {}: {error}", folder.display())))?;
-
-    if !flags.has_flag("--junit") {
-        if !flags.has_flag("--junit-by") {
-            flags = flags.with(&Words::new(&["--junit-by", "cause"]));
-        }
-        flags = flags.with(&Words(vec!["--junit".into(), folder.join("junit.xml").into()]));
-    }
-    Ok(flags)
+    files::check_folder(FLAG, folder)
 }
 
-/// Writes the files of a failure.
+/// Writes the files of the first failure, if there is one.
 pub(crate) fn write(
     folder: &Path,
-    failure: &LastFailure,
-    dispatcher: &dyn Dispatch,
+    failures: &[LastFailure],
     environment: &Environment,
     err: &mut dyn Write,
 ) -> Result<(), Error> {
+    let (Some(failure), Some(latest_failure)) = (failures.first(), failures.last()) else { return Ok(()) };
+
     // Name the exact commit: for a pull request, GitHub tests a merge commit that is on no branch.
     let commit = match COMMIT_VARIABLES.iter().find_map(std::env::var_os) {
         Some(hash) => format!("commit {}", printable(&hash.to_string_lossy())),
@@ -74,12 +66,12 @@ pub(crate) fn write(
     };
     let version = env!("CARGO_PKG_VERSION");
     let advice = format!("Run this with raftbox {version} in the folder of the search, at {commit}.");
-    let script = format!("#!/bin/sh\n# {advice}\n{}\n", failure.command);
+    let script = format!("#!/bin/sh\n# {advice}\n{}\n", failure.runs);
     files::write_new(FLAG, &folder.join(SCRIPT), script.as_bytes())?;
 
     match failure.kind {
-        FailureKind::Test => show::draw_test(failure, "--svg", &folder.join(PICTURE), dispatcher, environment, err)?,
-        FailureKind::Lab => show::draw_test(failure, "--report", &folder.join(REPORT), dispatcher, environment, err)?,
+        FailureKind::Test => show::draw_test(failure, Drawing::Svg, &folder.join(PICTURE), environment, err)?,
+        FailureKind::Lab => show::draw_test(failure, Drawing::Report, &folder.join(REPORT), environment, err)?,
         FailureKind::Unexplained => {}
         FailureKind::Violation => {
             let (built, header, seed_account) = show::explain_failure(failure, environment, &mut io::sink())?;
@@ -95,7 +87,7 @@ pub(crate) fn write(
     // Drawing a test has run it again. That has replaced the record of the last failure by one without the kept file,
     // so restore it.
     if matches!(failure.kind, FailureKind::Test | FailureKind::Lab) {
-        last_failure::remember(failure, environment, &mut io::sink())?;
+        last_failure::remember(latest_failure, environment, &mut io::sink())?;
     }
     Ok(writeln!(err, "saved the files of the failure in {}", folder.display())?)
 }

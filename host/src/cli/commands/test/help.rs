@@ -1,4 +1,4 @@
-//! The help of `test`. It has the flags of the command that `test` stands for, as far as they apply to the project.
+//! The help of `test`. It has the flags that apply to the project.
 //!
 //! For example, in the folder of a Go module it has the flags of `raftbox go test`. A *guest* is a Raft node written
 //! for raftbox.
@@ -6,25 +6,25 @@
 use super::target::Target;
 use crate::Error;
 use crate::cli::arguments::command_line::Cli;
+use crate::cli::arguments::subject_flags;
 use crate::cli::arguments::test::OwnFlags;
-use crate::cli::arguments::{cargo, go};
 use crate::cli::exit_code;
-use crate::cli::words::Words;
+use crate::cli::work::project::DefaultSearch;
+use crate::subject::Subject;
 use clap::{Arg, Args as _, Command, CommandFactory as _};
 use std::io::Write;
-use std::path::PathBuf;
+use std::ops::Range;
 
 /// The flags of a search of clusters that guests refuse, beside those of the schedule.
 const ONLY_FOR_PROGRAMS: [&str; 3] = ["harm", "save_files", "strict_raft"];
 
-/// Prints the help for the first of some arguments, or for the project in the current folder.
-pub(crate) fn print(names: &[PathBuf], is_long: bool, out: &mut dyn Write) -> Result<u8, Error> {
+/// Prints the help for the first of some targets.
+pub(super) fn print(targets: &[Target], is_long: bool, out: &mut dyn Write) -> Result<u8, Error> {
     let mut all = Cli::command();
     all.build();
     let general = all.find_subcommand("test").expect("`test` is a command");
 
     // Without a project, the help has the flags of a module.
-    let targets = Target::find_all(names, &Words::default()).unwrap_or_default();
     let search = targets.first().and_then(|target| target.searches.first());
     let mut command = search.and_then(|search| for_search(general, search)).unwrap_or_else(|| general.clone());
 
@@ -34,17 +34,17 @@ pub(crate) fn print(names: &[PathBuf], is_long: bool, out: &mut dyn Write) -> Re
 }
 
 /// Returns the definition of `test` with the flags of one of its searches.
-fn for_search(general: &Command, search: &Words) -> Option<Command> {
-    let subcommand = |name| Cli::command().find_subcommand(name).cloned();
-    let (subject, definition) = match search.0.first()?.to_str()? {
-        "go" => ("Go tests, which also take the flags of `go test`", go::Test::command()),
-        "cargo" => ("Rust tests, which also take the flags of `cargo test`", cargo::Test::command()),
-        "cluster" => ("a cluster of servers", subcommand("cluster")?),
-        "hunt" => ("Raft guests", subcommand("hunt")?),
-        _ => return None,
+fn for_search(general: &Command, search: &DefaultSearch) -> Option<Command> {
+    let subject = match search.runs.subject {
+        Subject::Go(_) => "Go tests, which also take the flags of `go test`",
+        Subject::Cargo(_) => "Rust tests, which also take the flags of `cargo test`",
+        Subject::Cluster(_) => "a cluster of servers",
+        Subject::Scenario(_) => "Raft guests",
+        Subject::Module(_) | Subject::Link { .. } => return None,
     };
+    let definition = subject_flags::add_flags(&search.runs.subject, Command::new("raftbox test"));
 
-    let has_guests = search.has_verb("hunt");
+    let has_guests = matches!(search.runs.subject, Subject::Scenario(_));
     let flags = definition.get_arguments().filter(|flag| !flag.is_positional()).cloned().map(|flag| {
         let is_for_programs =
             ONLY_FOR_PROGRAMS.contains(&flag.get_id().as_str()) || flag.get_help_heading() == Some("Schedule");
@@ -68,8 +68,8 @@ fn for_search(general: &Command, search: &Words) -> Option<Command> {
 }
 
 /// Describes `--seeds` with the default that `test` gives it.
-fn with_default_of(search: &Words, flag: Arg) -> Arg {
-    let Some(seeds) = search.clone().take_flags(&["--seeds"]).last_value() else { return flag };
+fn with_default_of(search: &DefaultSearch, flag: Arg) -> Arg {
+    let Some(Range { start, end }) = &search.seeds else { return flag };
     flag.hide_default_value(true)
-        .help(format!("Seeds to run: 0..1000 is a thousand seeds, 7 is one [default: {seeds}]"))
+        .help(format!("Seeds to run: 0..1000 is a thousand seeds, 7 is one [default: {start}..{end}]"))
 }
