@@ -23,5 +23,6 @@ mod real_logs;
 mod scope;
 mod searches;
 mod serve;
+mod several_files;
 mod split;
 mod starts;
