@@ -2,7 +2,7 @@
 //!
 //! A pack has a [`Head`], and a list of *parts*: the bytes of modules or files. [`pack_file`] has their encoding.
 //!
-//! A pack has only the name of a hidden or ignored file, and of a variable of the shell, unless a cluster file names it.
+//! It has only the name of a hidden or ignored file, or of a variable of the shell, unless a cluster file names that.
 
 use crate::environment::variables;
 use crate::test_binary::Binary;

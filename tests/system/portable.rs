@@ -64,6 +64,10 @@ fn a_go_program_runs_the_same_in_another_folder_and_with_other_variables() {
     let here = cluster(&folder, &[]);
     assert!(here.contains("hello in /src/app, CI=, source found: false") && !here.contains("note:"), "{here}");
     assert_eq!(here, cluster(&go_cluster("another/and/longer/path", ""), &ELSEWHERE));
+    assert_eq!(here, cluster(&folder, &[("MOOD", "bad")]));
+
+    let file = folder.join("cluster.toml");
+    std::fs::write(&file, std::fs::read_to_string(&file).unwrap() + "pass_env = ['MOOD']\n").unwrap();
     let failed = cluster(&folder, &[("MOOD", "bad")]);
     assert!(
         failed.lines().any(|line| line.starts_with("note: the programs got ") && line.contains("MOOD")),

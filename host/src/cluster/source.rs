@@ -109,7 +109,7 @@ pub(super) fn build(
     Ok((module, settings))
 }
 
-/// Returns the variables that a table names in `env` and `pass_env`. Adds the names of those from `shell` to `inherited`.
+/// Returns the variables that a table names in `env` and `pass_env`. Adds those from `shell` to `inherited`.
 fn named_variables(
     source: &scenario::Program,
     shell: &[(String, String)],

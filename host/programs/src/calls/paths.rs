@@ -74,8 +74,8 @@ fn look_up(
     lookup
 }
 
-/// Reports a hidden or ignored file that the program wants. In a cluster that is a printed line, so a replay has it too.
-/// The result of a test takes these paths from its files.
+/// Reports a hidden or ignored file that the program wants. In a cluster that is a printed line, so a replay has it
+/// too. The result of a test takes these paths from its files.
 pub(super) fn report_withheld(process: &mut Process, path: &str) -> SyscallResult {
     match &mut process.kernel.machine {
         Some(machine) => machine.print_host_line(&HostLine::Withheld(path).to_string()),

@@ -469,7 +469,7 @@ fn write_pack(file: &Path, binaries: &[Binary], out: &mut dyn Write) -> Result<(
 
     let kibibytes = format_thousands(pack::write_tests(file, binaries)? / 1024);
     let name = quoted(&file.to_string_lossy());
-    let note = "it contains all files that the tests see, and the variables of your shell whose names occur in them";
+    let note = "it contains the files that the tests see, but no hidden or ignored ones, and no values from your shell";
     Ok(writeln!(out, "packed the tests, {kibibytes} KiB: raftbox test {name}\nnote: {note}")?)
 }
 
