@@ -26,3 +26,4 @@ mod serve;
 mod several_files;
 mod split;
 mod starts;
+mod voters;

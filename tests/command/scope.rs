@@ -29,6 +29,15 @@ fn cluster(keys: &str) -> Folder {
 }
 
 #[test]
+fn a_single_run_does_not_warn_of_a_kind_that_its_mix_leaves_out() {
+    let rare = "CRASH\nfaults.pause = { every = '9999ms', lasts = '1ms' }";
+    for (keys, warns) in [("", true), ("faults.swarm = true", false)] {
+        let (said, _) = cluster(&format!("{rare}\n{keys}")).command("cluster @c.toml --seeds 1");
+        assert_eq!(said.contains("warning: the fault `pause`"), warns, "{said}");
+    }
+}
+
+#[test]
 fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
     let after = |line| format!("CRASH\nfaults.after = {{ every = '1s', lasts = '1ms', lines = ['{line}'] }}");
     // This pause is so rare that no seed draws it. `rare` adds crashes, so that some fault does happen.
@@ -83,7 +92,7 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         (&format!("{isolate}\nCRASH"), 1, 0, "warning: step 1"),
         (&format!("{isolate}\nCRASH"), 20, 3, "not tested: step 1"),
         (isolate, 1, 3, "no message used a link"),
-        (&format!("{alone}\n{}", pause("1s")), 1, 0, "warning: the fault `pause` never happened"),
+        (&format!("{alone}\n{}", pause("1s")), 1, 0, "warning: only steps or other faults caused pauses"),
         ("step = [{ at = '1s', do = 'stall', node = 'S1' }]", 3, 3, "no node ever synced"),
         ("step = [{ at = '1s', do = 'fill', node = 'S1' }]", 3, 3, "no node wrote"),
         // Faults of the network have no effect, because these servers send nothing.

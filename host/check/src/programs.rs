@@ -25,6 +25,7 @@
 //! | `calls`, `machine_limits` | the system calls that the machine lacks, and its limits |
 //! | `members` | the voters and learners: the operator's changes complete, and all members know them |
 //! | `replicas` | the applied entries in the logs |
+//! | `followers` | the entries that each follower has, by a tap |
 //! | `own_assertions` | the programs' own assertions |
 //! | `history` | the printed history |
 //! | `client_checks` | the checks that the built-in client makes by itself |
@@ -32,6 +33,7 @@
 //! | `resources` | the census of each server, by the user's limits |
 //! | `lines` | long lines, and lines in a wrong form |
 //! | `left_out` | the parts of a run that no checker has judged |
+//! | `remedies` | the properties that are off, and what switches them on |
 //! | `reached` | the counts of what the programs have printed |
 
 mod calls;
@@ -40,6 +42,7 @@ mod disks;
 #[cfg(test)]
 mod excuse_tests;
 mod exits;
+mod followers;
 mod groups;
 mod history;
 mod leaders;
@@ -52,11 +55,14 @@ mod members;
 mod own_assertions;
 mod reached;
 mod recovery;
+mod remedies;
 mod replicas;
 mod resources;
 mod rulings;
 mod settling;
 mod starts;
+#[cfg(test)]
+mod tap_tests;
 #[cfg(test)]
 mod tests;
 
@@ -67,6 +73,7 @@ pub(crate) use exits::describe_failure;
 pub use history::{JudgedHistory, entry_in, is_entry};
 #[doc(hidden)]
 pub use left_out::UnjudgedPart;
+pub use majority::describe_non_voters;
 pub use members::OperatorSettings;
 pub use recovery::Clients;
 pub use starts::{STABLE, Starts};
@@ -91,6 +98,7 @@ use own_assertions::OwnAssertions;
 use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, is_client, is_server};
 use raftbox_observe::census::{Census, Resource};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
+use raftbox_observe::facts::RaftNodes;
 use raftbox_observe::host_line::HostLine;
 use raftbox_observe::logs::progress::{Progress, Report};
 use raftbox_observe::logs::{Logs, has_unreadable_value};
@@ -99,6 +107,7 @@ use reached::Reached;
 use recovery::Recovery;
 use replicas::Replicas;
 use resources::Resources;
+use settling::leaves_time_to_settle;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::OnceLock;
@@ -177,6 +186,8 @@ pub struct Programs {
     facts: RaftFacts,
     /// The cached result for the facts. The next event clears it.
     judged_facts: OnceLock<JudgedFacts>,
+    /// The voters and the progress that the facts show so far.
+    raft_nodes: RaftNodes,
     /// `None` if the scenario demands no progress during the faults.
     majority: Option<Majority>,
     clients: Clients,
@@ -232,6 +243,13 @@ impl Programs {
     pub fn with_servers(self, unsynced: Vec<NodeId>, are_mixed: bool) -> Self {
         let servers = Servers { groups: self.groups.server_groups.clone(), unsynced, are_mixed };
         Self { facts: RaftFacts::for_cluster(servers), ..self }
+    }
+
+    /// Lets the facts decide which servers vote, and whether they catch up.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_raft_nodes(self, raft_nodes: RaftNodes) -> Self {
+        Self { raft_nodes, ..self }
     }
 
     /// Describes the clients.
@@ -337,10 +355,17 @@ impl Programs {
 
     /// Passes an event to the checkers that need whole lines.
     fn dispatch(&mut self, observed: &Observed<'_>) {
+        if self.settle_window.as_ref().is_some_and(|window| !leaves_time_to_settle(observed.at, window)) {
+            self.raft_nodes.freeze_goal();
+        }
+        let has_new_voters = self.raft_nodes.observe(observed);
         if let Some(majority) = &mut self.majority
             && observed.at < self.clients.faults_end
         {
             majority.observe(observed, &self.members.roster);
+            if has_new_voters {
+                majority.restart_wait();
+            }
         }
         let Some(node) = observed.event.node() else { return };
 
@@ -370,6 +395,7 @@ impl Programs {
             }
             Event::Effect(Effect::Exited { .. }) if self.exits.was_last_client(node) => {
                 self.replicas.freeze_goal();
+                self.raft_nodes.freeze_goal();
                 self.recovery.end_clients(observed.at);
             }
             _ => {}
@@ -447,7 +473,7 @@ impl Programs {
         if let Some(majority) = &mut self.majority
             && self.last_event.at < self.clients.faults_end
         {
-            majority.add_entry(&entry);
+            majority.add_entry(&entry, &self.raft_nodes);
         }
         self.history.add(self.last_event, &entry);
         true

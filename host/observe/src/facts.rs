@@ -10,10 +10,12 @@
 //! such an event, and [`Change`] describes each kind.
 
 mod lists;
+mod nodes;
 mod printed;
 mod tap_limit;
 
 pub use lists::ids;
+pub use nodes::{Follower, RaftNodes};
 pub use printed::in_line;
 pub use tap_limit::TapLimit;
 

@@ -80,6 +80,12 @@ impl Server {
         self.possible_standings().all(|standing| standing == Standing::Voter)
     }
 
+    /// Whether it is certainly a learner.
+    #[must_use]
+    pub fn is_learner(self) -> bool {
+        self.possible_standings().all(|standing| standing == Standing::Learner)
+    }
+
     /// Whether it can be a voter.
     #[must_use]
     pub fn may_vote(self) -> bool {

@@ -14,23 +14,25 @@
 //!                             pace (rounded):    1.6 s    0.8 s
 //! ```
 //!
+//! A cluster can take longer to *form*, because its servers join one by one. The probes then crash the leader later,
+//! and the start of the pace is the latest of those crashes, rounded up.
+//!
 //! If the user fixes the pace with its key, one probe still runs. It shows which faults the servers can have.
 
+mod probe;
+
 use super::built::Built;
-use super::nodes::{Engine, Nodes};
+use super::nodes::Nodes;
 use crate::Error;
 use crate::environment::{ENDS_SEEDS, Environment};
-use raftbox_abi::note::Role;
-use raftbox_event::trace::Keep;
+use probe::{BusyLoops, FAULT_TOLERANT_VOTERS, Findings, PATIENCE, Prober, Succession, probe_scenario};
+use raftbox_check::programs::describe_non_voters;
 use raftbox_event::units::{Span, seconds};
-use raftbox_event::{Cause, Effect, Event, Micros, printable};
-use raftbox_observe::facts::{self, Change, RaftFact};
-use raftbox_observe::host_line::HostLine;
-use raftbox_programs::{Disk, Questions};
-use raftbox_scenario::plan::Plan;
-use raftbox_scenario::step::{Act, Step, Target, When};
-use raftbox_scenario::{FaultKind, Faults, Network, OwnFile, Pace, Scenario};
-use raftbox_sim::simulation::Simulation;
+use raftbox_event::{Event, Micros, Standing};
+use raftbox_observe::facts::{Change, RaftFact};
+use raftbox_observe::members::NodeSet;
+use raftbox_programs::Questions;
+use raftbox_scenario::{FaultKind, Faults, OwnFile, Pace, Scenario};
 use raftbox_toolchain::memo::Memo;
 use raftbox_tools::scope::{Absence, Item, Topic};
 use serde::{Deserialize, Serialize};
@@ -39,32 +41,8 @@ use std::sync::atomic::Ordering;
 
 /// The number of probes. Timeouts are random, so the median counts.
 const PROBES: u64 = 3;
-/// The longest time for each of the two elections.
-const PATIENCE: Micros = 20_000_000;
-/// The time between the first election and the crash of its winner.
-const REIGN: Micros = 500_000;
-/// The time until the crash in a second attempt, after no successor appeared. The other servers may have needed more
-/// time to join the cluster.
-const LONG_REIGN: Micros = 15_000_000;
 /// The pace of servers whose elections raftbox cannot measure.
 const ASSUMED_PACE: Pace = Pace { start: 1_000_000, election: 600_000 };
-
-/// The smallest Raft group that still has a majority after one crash.
-const FAULT_TOLERANT_MEMBERS: usize = 3;
-
-/// Returns the cluster without faults, except a crash of its first leader.
-fn probe_scenario(scenario: &Scenario, reign: Micros) -> Result<Scenario, Error> {
-    // A step needs an action. Resuming a leader that is not paused does nothing, so the first step only waits for the
-    // election.
-    let step = vec![
-        Step { when: When::Once("a leader is known".parse().map_err(Error::Input)?), act: Act::Resume(Target::Leader) },
-        Step { when: When::Then(Span(reign)), act: Act::Crash(Target::Leader, None) },
-    ];
-    let network = Network { latency: scenario.network.latency, ..Network::default() };
-    // This leaves room for two elections, and for the reign between them.
-    let duration = Span(3 * PATIENCE);
-    Ok(Scenario { step, network, duration, faults: Faults::default(), expect: None, ..scenario.clone() })
-}
 
 /// The things that faults can aim at or ask for in these servers.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -108,150 +86,37 @@ impl Abilities {
     }
 }
 
-/// The result of a crash of the first leader.
-#[derive(Serialize, Deserialize)]
-enum Succession {
-    Measured {
-        /// The time of the first leader.
-        start: Micros,
-        /// The time from its crash to its successor.
-        election: Micros,
-        abilities: Abilities,
-    },
-    /// The logs show no leader, or the run ends too early.
-    Unseen,
-    /// No other server led within [`PATIENCE`].
-    Missing {
-        /// Whether facts show that. A log rule could just have missed the line.
-        by_facts: bool,
-    },
-}
-
-/// Names each loop that never waits, as soon as a probe meets it. Such a loop can make the probes take minutes.
-struct BusyLoops<'a> {
-    locations: Vec<String>,
-    notes: &'a mut dyn Write,
-}
-
-impl BusyLoops<'_> {
-    fn observe(&mut self, event: &Event<'_>) {
-        if let Event::Effect(Effect::Printed { line, .. }) = event
-            && let Some(HostLine::Loop(location)) = HostLine::parse(&String::from_utf8_lossy(line))
-        {
-            self.report(location);
-        }
-    }
-
-    fn report(&mut self, location: &str) {
-        if self.locations.iter().any(|known| known == location) {
-            return;
-        }
-        self.locations.push(location.to_owned());
-
-        // A failed write is ignored here. A later write to `notes` reports the error.
-        let advice = "so each simulated second costs about a real one, or more. Let it sleep, or wait for a channel";
-        drop(writeln!(self.notes, "warning: the loop at {} never waits, {advice}", printable(location)));
-        drop(self.notes.flush());
-    }
-}
-
-/// Runs one probe, in which the first leader crashes `reign` after its election.
-fn run_probe(
+/// Runs the probes, up to the first one that measures no pace. `voters` are the servers that should vote.
+fn run_probes(
     built: &Built,
-    disk: &Disk,
-    reign: Micros,
-    seed: u64,
-    loops: &mut BusyLoops<'_>,
-) -> Result<Succession, Error> {
-    let Engine::Programs(engine) = built.nodes.engine_on(disk)? else { return Ok(Succession::Unseen) };
-    let scenario = probe_scenario(&built.scenario, reign)?;
-    let header = built.nodes.header(Plan { scenario: scenario.clone(), seed, interventions: Vec::new() });
-    let mut run = Simulation::start(engine, &header, Keep::Nothing)?;
-    let mut logs = scenario.logs();
-
-    let mut first_elected_at = None;
-    let mut crashed_at = None;
-    let mut election_time = None;
-    let mut by_facts = false;
-    let mut abilities = Abilities::default();
-    while election_time.is_none() {
-        let waiting_since = crashed_at.or(first_elected_at).unwrap_or(0);
-        if run.record().trace.at() >= waiting_since + PATIENCE {
-            break;
-        }
-
-        let has_stepped = run.step(|observed| {
-            if matches!(observed.event, Event::Cause(Cause::Crash { .. })) {
-                crashed_at.get_or_insert(observed.at);
-            }
-            abilities.observe(observed.event);
-            loops.observe(observed.event);
-            let line = logs.observe(observed.event);
-            if line.is_some_and(|line| line.is_new && line.server.role == Some(Role::Leader)) {
-                by_facts |= facts::text(observed.event).is_some();
-                first_elected_at.get_or_insert(observed.at);
-                if let Some(crashed_at) = crashed_at {
-                    election_time.get_or_insert(observed.at - crashed_at);
-                }
-            }
-        })?;
-        if !has_stepped {
-            break;
-        }
-    }
-
-    Ok(match (first_elected_at, crashed_at, election_time) {
-        (Some(start), _, Some(election)) => Succession::Measured { start, election, abilities },
-        // Without clients, a run can end early because no event is left. Then no leader would have appeared later
-        // either.
-        (_, Some(crash), None) if run.record().trace.at() >= crash + PATIENCE || scenario.client_programs() == 0 => {
-            Succession::Missing { by_facts }
-        }
-        _ => Succession::Unseen,
-    })
-}
-
-/// Runs the probes, up to the first one that measures no pace.
-fn measure_successions(
-    built: &Built,
+    voters: NodeSet,
     probe_count: u64,
     needs_successor: bool,
     environment: &Environment,
     notes: &mut dyn Write,
-) -> Result<Vec<Succession>, Error> {
-    let Nodes::Programs(servers) = &built.nodes else { return Ok(Vec::new()) };
+) -> Result<Findings, Error> {
+    let Nodes::Programs(servers) = &built.nodes else { return Ok(Findings::default()) };
 
     // Cached results hold for the same programs and scenario, if the files that the probes read are unchanged.
     // `Questions` lists those accesses to the host's files.
     let cache_folder = environment.builds();
-    let cache_key =
-        format!("{} {:?} {probe_count} {needs_successor}", servers.key(), probe_scenario(&built.scenario, 0)?);
+    let settings = (probe_count, needs_successor, probe::join_patience(&built.scenario));
+    let cache_key = format!("{} {:?} {settings:?}", servers.key(), probe_scenario(&built.scenario, 0)?);
     let memo = Memo::new(&cache_folder, &cache_key);
     let mut loops = BusyLoops { locations: Vec::new(), notes };
     let cached = memo.as_ref().and_then(Memo::read::<(_, Vec<String>, Questions, u64)>);
-    if let Some(((successions, locations, questions, answers_hash), _)) = cached
+    if let Some(((findings, locations, questions, answers_hash), _)) = cached
         && servers.disk.answers_to(&questions).hash() == answers_hash
     {
         for location in &locations {
             loops.report(location);
         }
-        return Ok(successions);
+        return Ok(findings);
     }
 
     let _progress = environment.show_progress("measuring the elections of the servers");
     let disk = servers.disk.recorder();
-    let mut successions = Vec::new();
-    for seed in 0..probe_count {
-        let mut succession = run_probe(built, &disk, REIGN, seed, &mut loops)?;
-        if needs_successor && matches!(succession, Succession::Missing { .. }) {
-            succession = run_probe(built, &disk, LONG_REIGN, seed, &mut loops)?;
-        }
-        let is_measured = matches!(succession, Succession::Measured { .. });
-        successions.push(succession);
-        if !is_measured {
-            break;
-        }
-    }
+    let findings = Prober { built, disk: &disk, voters, needs_successor, loops: &mut loops }.measure(probe_count)?;
 
     // An interrupt or a problem with the host's files can have distorted the results.
     if let Some(memo) = memo
@@ -259,9 +124,9 @@ fn measure_successions(
         && disk.check().is_ok()
     {
         let answers = disk.take_recording();
-        memo.write(&(&successions, &loops.locations, answers.questions(), answers.hash()), &[]);
+        memo.write(&(&findings, &loops.locations, answers.questions(), answers.hash()), &[]);
     }
-    Ok(successions)
+    Ok(findings)
 }
 
 /// Measures the servers, and replaces the scenario by the one that `scenario_for` returns for their pace.
@@ -275,32 +140,36 @@ pub(super) fn fit(
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
     let assumed_scenario = scenario_for(ASSUMED_PACE)?;
-    // Count the servers of the main Raft group, whose name is empty.
-    let members = assumed_scenario.groups().iter().filter(|group| group.is_empty()).count();
-    let needs_successor = members >= FAULT_TOLERANT_MEMBERS && !assumed_scenario.faults.is_off(FaultKind::Leader);
+    let first_voters = assumed_scenario.first_standings().filter(|(_, standing)| *standing == Standing::Voter);
+    let voters: NodeSet = first_voters.map(|(node, _)| node).collect();
+    let needs_successor = voters.len() >= FAULT_TOLERANT_VOTERS && !assumed_scenario.faults.is_off(FaultKind::Leader);
 
     let fixed_pace = built.scenario.faults.pace.take();
     let probe_count = if fixed_pace.is_some() { 1 } else { PROBES };
 
+    let findings = run_probes(built, voters, probe_count, needs_successor, environment, notes)?;
+    report_non_voters(built, &findings, notes)?;
+
     let mut paces = Vec::new();
+    let mut formed_late_at = None;
     let mut abilities = Abilities::default();
-    for succession in measure_successions(built, probe_count, needs_successor, environment, notes)? {
+    for succession in findings.successions {
         match succession {
-            Succession::Measured { start, election, abilities: found } => {
+            Succession::Measured { start, election, formed_late_at: formed_at, abilities: found } => {
                 // Only the abilities from the first probe count. A run with a fixed pace has just that probe, and must
                 // get the same faults.
                 if paces.is_empty() {
                     abilities = found;
                 }
                 paces.push(Pace { start, election });
+                formed_late_at = formed_late_at.max(formed_at);
             }
-            Succession::Missing { by_facts } if needs_successor => {
+            Succession::Missing { by_facts, reign } if needs_successor => {
                 record_missing_successor(built);
                 if by_facts && fixed_pace.is_none() {
                     // Make the probe the scenario. Its crash then violates `liveness`, so the user gets an explanation
                     // and a command that repeats it.
-                    let duration = Span(2 * PATIENCE + built.scenario.settle.0);
-                    built.scenario = Scenario { duration, ..probe_scenario(&built.scenario, LONG_REIGN)? };
+                    built.scenario = probe::failing_scenario(&built.scenario, reign)?;
                     writeln!(
                         notes,
                         "chaos: the servers do not replace a crashed leader, so each seed has only that fault"
@@ -308,7 +177,7 @@ pub(super) fn fit(
                     return Ok(());
                 }
             }
-            Succession::Missing { .. } | Succession::Unseen => {}
+            Succession::Missing { .. } | Succession::Unseen | Succession::TooFewVoters => {}
         }
     }
 
@@ -320,21 +189,55 @@ pub(super) fn fit(
             built.scenario = assumed_scenario;
         }
     } else {
-        let start = median(paces.iter().map(|pace| pace.start).collect());
-        let election = median(paces.iter().map(|pace| pace.election).collect());
-        let pace = Pace { start, election }.rounded();
-        built.scenario = scenario_for(pace)?;
-        built.chosen_pace = Some(pace);
-        writeln!(
-            notes,
-            "chaos: the servers replace a leader in {}, so {} is \"{pace}\", and `for` is {}",
-            seconds(election),
-            Pace::KEY,
-            built.scenario.duration
-        )?;
+        adopt_measured_pace(built, &paces, formed_late_at, scenario_for, notes)?;
     }
     built.election_setting = Some(election_setting(abilities.tap.as_deref()));
     abilities.fit(&mut built.scenario, file)
+}
+
+/// Chooses the pace from those of the probes. `formed_late_at` is the latest time that one has needed to form its
+/// cluster, unless each did so at once.
+fn adopt_measured_pace(
+    built: &mut Built,
+    paces: &[Pace],
+    formed_late_at: Option<Micros>,
+    scenario_for: &dyn Fn(Pace) -> Result<Scenario, Error>,
+    notes: &mut dyn Write,
+) -> Result<(), Error> {
+    let start = median(paces.iter().map(|pace| pace.start).collect());
+    let election = median(paces.iter().map(|pace| pace.election).collect());
+    let mut pace = Pace { start, election }.rounded();
+    if let Some(formed_at) = formed_late_at {
+        pace.start = formed_at.next_multiple_of(pace.election);
+        writeln!(notes, "chaos: the cluster has formed by {}, so the faults wait for that", seconds(formed_at))?;
+    }
+
+    built.scenario = scenario_for(pace)?;
+    built.chosen_pace = Some(pace);
+    writeln!(
+        notes,
+        "chaos: the servers replace a leader in {}, so {} is \"{pace}\", and `for` is {}",
+        seconds(election),
+        Pace::KEY,
+        built.scenario.duration
+    )?;
+    Ok(())
+}
+
+/// Reports the servers for whose vote a probe has waited in vain. If too few others vote, the search cannot pass.
+fn report_non_voters(built: &mut Built, findings: &Findings, notes: &mut dyn Write) -> Result<(), Error> {
+    let Some(remark) = describe_non_voters(findings.non_voters.iter().copied().collect()) else { return Ok(()) };
+    let problem = format!("{remark} after {} without faults", seconds(findings.waited));
+    let remedy = "If that is intended, set `voters` or `learners`. Otherwise check how the servers join, or use a \
+                  `for` that is longer than they need";
+
+    if matches!(findings.successions.last(), Some(Succession::TooFewVoters)) {
+        let why = format_args!("the cluster has not formed: {problem}. {remedy}");
+        built.scope.add(Topic::Reached, "a cluster with all voters", Item::counted(0).if_absent(Absence::Certain, why));
+    } else {
+        writeln!(notes, "warning: {problem}, so the faults of chaos wait only for the others. {remedy}")?;
+    }
+    Ok(())
 }
 
 /// Warns that no election was measured. Returns [`ASSUMED_PACE`], or `None` if the faults keep their usual times.

@@ -9,7 +9,7 @@ use crate::environment::Environment;
 use raftbox_abi::note::Role;
 use raftbox_check::programs::{Programs, entry_in};
 use raftbox_event::trace::Keep;
-use raftbox_event::{Connection, Effect, Event, Micros, NodeId, is_server};
+use raftbox_event::{Connection, Effect, Event, Micros, NodeId, is_client, is_server};
 use raftbox_observe::Observed;
 use raftbox_observe::facts::{Change, RaftFact};
 use raftbox_observe::host_line::HostLine;
@@ -27,6 +27,7 @@ use std::net::SocketAddr;
 
 /// The observations of a calm run.
 #[derive(Default)]
+#[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub(crate) struct CalmRun {
     /// Its simulated time.
     pub(crate) duration: Micros,
@@ -37,6 +38,12 @@ pub(crate) struct CalmRun {
     pub(crate) has_tap: bool,
     /// The results of each kind of operation, such as `read`.
     pub(crate) operations: BTreeMap<String, Results>,
+    /// Whether a client has sent a message.
+    pub(crate) has_requests: bool,
+    /// Whether a client has printed a history, in any form.
+    pub(crate) has_history: bool,
+    /// Whether the file has a rule `log.leader`.
+    pub(crate) has_leader_rule: bool,
     /// The locations of the loops that never wait.
     pub(crate) busy_loops: BTreeSet<String>,
     pub(crate) failures: Vec<Failure>,
@@ -112,6 +119,8 @@ impl CalmRun {
         for (node, census) in record.checkers.programs().into_iter().flat_map(Programs::censuses) {
             run.servers.entry(node).or_default().listeners = Some(census.listeners.clone());
         }
+        run.has_history = record.checkers.programs().is_some_and(|programs| programs.entries() > 0);
+        run.has_leader_rule = logs.has_leader_rule();
         run.duration = record.trace.at();
         run.failures = Outcome::of(&header, record, None).failures;
         Ok(run)
@@ -134,6 +143,7 @@ impl CalmRun {
 
         match *observed.event {
             Event::Effect(Effect::Printed { node, line }) => self.read_line(node, &String::from_utf8_lossy(line)),
+            Event::Effect(Effect::Sent { message, .. }) => self.has_requests |= is_client(message.from.program()),
             Event::Effect(Effect::Connection { node, peer, port, change }) if node != peer => {
                 self.note_connection(node, peer, port, change);
             }

@@ -259,12 +259,15 @@ impl Gap {
     }
 
     /// Whether the report of a single run needs it. That report has its own lines for properties and for ignored steps.
+    ///
+    /// With `has_own_mix`, each seed leaves out some kinds of faults on purpose.
     #[must_use]
-    pub fn concerns_one_run(&self) -> bool {
+    pub fn concerns_one_run(&self, has_own_mix: bool) -> bool {
         if self.prevents_pass {
             return true;
         }
         match self.topic {
+            Topic::Fault if has_own_mix => self.absence > Absence::Rare,
             Topic::Fault | Topic::Rate | Topic::Reached => self.absence > Absence::Notable,
             Topic::Step => self.absence == Absence::Missed,
             _ => false,
@@ -293,6 +296,9 @@ pub struct Scope {
     /// Whether the budget has ended the search. Only the scope of a whole search has it, so no ledger stores it.
     #[serde(skip)]
     pub(crate) is_out_of_budget: bool,
+    /// The kinds of random faults whose effect has had other causes, each with a message that admits that.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    caused_otherwise: BTreeMap<String, String>,
     items: BTreeMap<Topic, BTreeMap<String, Item>>,
     /// The evidence behind the judged properties.
     #[serde(skip_serializing_if = "Examined::is_empty")]
@@ -326,6 +332,12 @@ impl Scope {
         self.is_out_of_budget |= other.is_out_of_budget;
         if other.no_faults > self.no_faults {
             self.no_faults.clone_from(&other.no_faults);
+        }
+        for (kind, message) in &other.caused_otherwise {
+            let known = self.caused_otherwise.entry(kind.clone()).or_default();
+            if *message > *known {
+                known.clone_from(message);
+            }
         }
         for (topic, name, item) in other.all_items() {
             self.add(topic, name, item.clone());
@@ -388,7 +400,8 @@ impl Scope {
             // A checker that was on, and had nothing to examine, is no gap. For example, members need not change.
             let was_idle = topic == Topic::Property && self.examined.has(name);
             if item.count == 0 && !is_unknown && !was_idle {
-                gaps.extend(self.weigh_gap(topic, name, item.absence, &item.why));
+                let why = self.caused_otherwise.get(name).filter(|_| topic == Topic::Fault).unwrap_or(&item.why);
+                gaps.extend(self.weigh_gap(topic, name, item.absence, why));
             }
         }
 

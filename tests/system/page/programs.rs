@@ -89,6 +89,7 @@ fn a_server_crashes_in_the_page_and_the_command_runs_the_cluster_again() {
         assert_ne!(told[0], before, "{told}");
         assert!(told[2].as_str().unwrap().starts_with("S1, crashed"), "{told}");
         assert!(told[3].as_f64().unwrap() > 1.0 && told[3] == told[4], "it goes on from the same time: {told}");
+        served.wait_for("#sum", "liveness is not checked after your actions");
         served.eval("$('#undo').click(); await until('went back', () => !$('#undo')); await over()");
         assert_eq!(served.text("#digest"), before);
     });
@@ -132,6 +133,7 @@ fn a_document_shows_a_recorded_run_without_a_server() {
         assert_eq!((&told[1], &told[2]), (&json!(false), &json!(false)), "nothing can be done to it");
         page.click("#sum");
         page.wait_for("#scope", "judged: programs-end-well");
+        assert_eq!(page.text("#sum"), "✓ 1 check holds");
     });
 }
 

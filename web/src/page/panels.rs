@@ -20,6 +20,7 @@ mod story;
 use super::inspector::{WHOLE_RUN, container, first_violation};
 use super::state::{Selected, page, session};
 use leptos::prelude::*;
+use raftbox_check::programs::LIVENESS;
 use raftbox_scenario::Scenario;
 
 /// A tab of the side bar.
@@ -73,10 +74,14 @@ fn Messages() -> impl IntoView {
 struct CheckCounts {
     violated: usize,
     inconclusive: usize,
+    /// The properties whose checkers have examined something.
+    judged: usize,
     total: usize,
+    /// Whether the user has acted by hand, and liveness is not judged.
+    skips_liveness: bool,
 }
 
-/// The line below the panels that says whether all checks hold. A click opens the panel "Checks".
+/// The line below the panels that counts the checks that hold. A click opens the panel "Checks".
 #[component]
 fn CheckSummary(panel: RwSignal<Panel>) -> impl IntoView {
     let page = page();
@@ -84,22 +89,29 @@ fn CheckSummary(panel: RwSignal<Panel>) -> impl IntoView {
         page.run.track();
         page.is_complete.track();
         let rulings = session::with(|session| session.rulings()).unwrap_or_default();
+        let has_acted = session::with(|session| !session.header().plan.interventions.is_empty()).unwrap_or_default();
+        let judges_liveness = rulings.iter().any(|ruling| ruling.property == LIVENESS && ruling.is_judged());
         CheckCounts {
             violated: rulings.iter().filter(|ruling| ruling.is_violated()).count(),
             inconclusive: rulings.iter().filter(|ruling| ruling.inconclusive().is_some()).count(),
+            judged: rulings.iter().filter(|ruling| ruling.is_judged()).count(),
             total: rulings.len(),
+            skips_liveness: has_acted && !judges_liveness,
         }
     });
     let summary = move || {
-        let CheckCounts { violated, inconclusive, total } = counts.get();
+        let CheckCounts { violated, inconclusive, judged, total, skips_liveness } = counts.get();
+        let remark = if skips_liveness { "; liveness is not checked after your actions" } else { "" };
+        let holding = if judged == 1 { "1 check holds".to_owned() } else { format!("{judged} checks hold") };
         if violated > 0 {
             format!("✗ {violated} of {total} checks fail")
         } else if !page.is_complete.get() {
             "✓ No check has failed so far".into()
-        } else if inconclusive == 0 {
-            format!("✓ All {total} checks hold")
+        } else if judged == total {
+            format!("✓ {holding}{remark}")
         } else {
-            format!("{} checks hold, {inconclusive} not judged", total - inconclusive)
+            let mark = if inconclusive == 0 { "✓ " } else { "" };
+            format!("{mark}{holding}, {} not judged{remark}", total - judged)
         }
     };
     let fails = move || counts.get().violated > 0;

@@ -3,6 +3,7 @@
 //! For example, a client that stops before the faults end has not tested whether the cluster recovers.
 
 use super::Programs;
+use super::majority::Majority;
 use raftbox_event::names;
 use raftbox_observe::client_line::UnsentOperations;
 
@@ -35,6 +36,18 @@ impl Programs {
         if let (Some(_), Some(node)) = (self.history.final_reads_after, self.server_that_may_lag()) {
             let why = format!("S{node} had a disk fault or was no member, so one current server sufficed");
             parts.push(UnjudgedPart { name: "stale servers at the end", count: 1, why });
+        }
+
+        let unseen = self.servers_without_follower();
+        if let Some(node) = unseen.iter().next() {
+            let why = format!(
+                "the tap shows no voter on S{node}, so it did not have to catch up; `learners` declares learners"
+            );
+            parts.push(UnjudgedPart { name: "servers without a vote", count: unseen.len().into(), why });
+        }
+
+        if let Some(why) = self.majority.as_ref().and_then(Majority::standstill_without_voters) {
+            parts.push(UnjudgedPart { name: "progress without a majority of the voters", count: 1, why: why.into() });
         }
 
         parts.extend(self.reached.unsent.map(unsent_operations));

@@ -4,16 +4,19 @@
 //! leaders in the *facts* that their Raft nodes report, and the operations of the user's client after the faults. The
 //! *settle window* is the time after the faults in which the cluster must recover.
 
-use super::majority::Majority;
+use super::majority::{Majority, describe_non_voters};
 use super::{LIVENESS, Programs};
 use crate::facts::StablePeriod;
 use crate::{Ruling, Status};
+use raftbox_observe::members::NodeSet;
+use raftbox_observe::roster::Server;
 
 impl Programs {
     /// Returns the periods in which each Raft group must have a leader: a long one without a change before the end of
     /// the faults, and the settle window.
     pub(super) fn stable_periods(&self) -> Vec<StablePeriod> {
-        let mut periods = Vec::from_iter(self.majority.as_ref().and_then(Majority::stable_period));
+        let mut periods =
+            Vec::from_iter(self.majority.as_ref().and_then(|majority| majority.stable_period(&self.raft_nodes)));
         if let Some(window) = self.settle_window.as_ref().filter(|window| self.last_event.at > window.start) {
             let is_long = self.last_event.at >= window.end && self.exits.all_members_run(&self.members.roster);
             periods.push(StablePeriod {
@@ -25,6 +28,12 @@ impl Programs {
             });
         }
         periods
+    }
+
+    /// The servers that the cluster file takes for voters, and the facts do not.
+    fn missing_voters(&self) -> NodeSet {
+        let expected = self.members.roster.those(self.members.operating.group, Server::votes);
+        self.raft_nodes.missing_voters(expected).unwrap_or_default()
     }
 
     /// Each part of the recovery must be shown, so the worst result counts.
@@ -51,12 +60,19 @@ impl Programs {
             statuses.extend(self.recovery.failure(self.last_event, window, all_members_run));
         }
 
-        let status = statuses.into_iter().min_by_key(|status| match status {
+        let mut status = statuses.into_iter().min_by_key(|status| match status {
             Status::Violated(_) => 0,
             Status::Unknown(_) => 1,
             Status::Unobserved(_) => 2,
             Status::Held => 3,
         })?;
+        if let Status::Violated(breach) = &mut status
+            && breach.at >= self.clients.faults_end
+            && let Some(remark) = describe_non_voters(self.missing_voters())
+        {
+            breach.sentence = format!("{}; {remark}", breach.sentence);
+        }
+
         let ruling = Ruling { property: LIVENESS, status, examined };
         // Without facts, the logs have shown one recovery.
         Some(if ruling.examined.is_empty() { ruling.after_examining(1) } else { ruling })

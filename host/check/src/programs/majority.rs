@@ -4,7 +4,7 @@
 //! `Programs` passes each event of the fault window to [`Majority`]. A *change* is a fault or a repair of a server or a
 //! link, or a change of the members. Each change restarts the wait, and so does each `ok` in the clients' history. Any
 //! other entry of the history shows that a client still tries, and triggers the check. Nothing is demanded before the
-//! first success.
+//! first success. Only voters count: those that the servers' facts show, or else those of the cluster file.
 //!
 //! ```text
 //! three servers, with a time limit of 10 s
@@ -21,6 +21,7 @@ use crate::history::entry::EntryType;
 use crate::{Breach, BreachKind};
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, Micros, NodeId, Operation, is_client, names};
+use raftbox_observe::facts::RaftNodes;
 use raftbox_observe::members::NodeSet;
 use raftbox_observe::roster::Roster;
 use raftbox_observe::{EventRef, Observed};
@@ -28,6 +29,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// An operation that succeeds this long after a change of the members has brought that change to a majority.
 const MEMBERSHIP_SPREAD_TIME: Micros = 1_000_000;
+
+/// Says that some servers, which should vote, did not. Returns `None` if there are none.
+#[must_use]
+pub fn describe_non_voters(servers: NodeSet) -> Option<String> {
+    let list = names(servers.iter().map(Endpoint::Node));
+    match servers.len() {
+        0 => None,
+        1 => Some(format!("{list} was not a voter yet")),
+        _ => Some(format!("{list} were not voters yet")),
+    }
+}
 
 /// A list of the voters and learners that a majority can still believe in.
 #[derive(Clone, Debug, Default)]
@@ -57,6 +69,8 @@ pub(super) struct Majority {
     last_event: EventRef,
     /// The first violation.
     breach: Option<Breach>,
+    /// Describes the first standstill that would be a violation if all servers of the cluster file were voters.
+    standstill_without_voters: Option<String>,
 }
 
 impl Majority {
@@ -68,12 +82,21 @@ impl Majority {
         self.breach.as_ref()
     }
 
+    pub(super) fn standstill_without_voters(&self) -> Option<&str> {
+        self.standstill_without_voters.as_deref()
+    }
+
+    /// Makes the last event a change.
+    pub(super) fn restart_wait(&mut self) {
+        self.last_change_at = self.last_event.at;
+    }
+
     /// Returns the time since the last change, if a majority was connected for so long that it must have a leader.
-    pub(super) fn stable_period(&self) -> Option<StablePeriod> {
+    pub(super) fn stable_period(&self, nodes: &RaftNodes) -> Option<StablePeriod> {
         if self.last_event.at - self.last_change_at <= self.time_limit {
             return None;
         }
-        let majority = self.find_connected_majority()?;
+        let majority = self.find_connected_majority(nodes)?;
 
         // A server that reaches only a part of this majority can lead too.
         let reaches_majority = |node: &NodeId| {
@@ -92,7 +115,7 @@ impl Majority {
     pub(super) fn observe(&mut self, observed: &Observed<'_>, roster: &Roster) {
         self.last_event = observed.moment();
         if self.apply_change(observed, roster) {
-            self.last_change_at = observed.at;
+            self.restart_wait();
         }
     }
 
@@ -153,7 +176,7 @@ impl Majority {
     }
 
     /// Processes the entry of the history that the last event has printed.
-    pub(super) fn add_entry(&mut self, entry: &str) {
+    pub(super) fn add_entry(&mut self, entry: &str, nodes: &RaftNodes) {
         let Some(kind) = entry_type(entry) else { return };
 
         let now = self.last_event.at;
@@ -165,16 +188,22 @@ impl Majority {
 
         let Some(last_success_at) = self.last_success_at else { return };
         let waited = now - last_success_at.max(self.last_change_at);
-        if waited > self.time_limit
-            && self.breach.is_none()
-            && let Some(majority) = self.find_connected_majority()
-        {
-            let time = seconds(waited);
+        if waited <= self.time_limit || self.breach.is_some() {
+            return;
+        }
+
+        let standstill = format!("no operation has succeeded for {}", seconds(waited));
+        if let Some(majority) = self.find_connected_majority(nodes) {
             let servers = names(majority.iter().copied().map(Endpoint::Node));
-            let sentence =
-                format!("no operation has succeeded for {time}, although {servers} are a connected majority");
+            let sentence = format!("{standstill}, although {servers} are a connected majority");
             let breach = Breach::new(LIVENESS, self.last_event, sentence);
             self.breach = Some(breach.kind(BreachKind::Standstill).involving(majority));
+        } else if self.standstill_without_voters.is_none()
+            && let Some(servers) = self.find_connected_majority(&RaftNodes::default())
+        {
+            let is_non_voter = |node: &NodeId| nodes.voters(*node).is_some_and(|voters| !voters.has(*node));
+            let remark = describe_non_voters(servers.into_iter().filter(is_non_voter).collect());
+            self.standstill_without_voters = remark.map(|remark| format!("{standstill}, but {remark}"));
         }
     }
 
@@ -183,14 +212,14 @@ impl Majority {
     }
 
     /// Returns a majority of healthy servers with all links between them and to the clients.
-    fn find_connected_majority(&self) -> Option<Vec<NodeId>> {
+    fn find_connected_majority(&self, nodes: &RaftNodes) -> Option<Vec<NodeId>> {
         let healthy: Vec<NodeId> = self.servers_up().filter(|node| !self.faulty_disks.contains(node)).collect();
 
         // There are at most nine servers, so try each subset. Each bit of `mask` selects one server.
         for mask in 0..(1_u32 << healthy.len()) {
             let selected = (0..healthy.len()).filter(|index| mask & (1 << index) != 0);
             let subset: Vec<NodeId> = selected.map(|index| healthy[index]).collect();
-            if self.is_majority(&subset) && self.are_connected(&subset) {
+            if self.are_connected(&subset) && self.is_majority(&subset, nodes) {
                 return Some(subset);
             }
         }
@@ -204,10 +233,16 @@ impl Majority {
     }
 
     /// Whether these servers are a majority of each Raft group, since an operation can need any group.
-    fn is_majority(&self, servers: &[NodeId]) -> bool {
+    fn is_majority(&self, servers: &[NodeId], nodes: &RaftNodes) -> bool {
         let servers: NodeSet = servers.iter().copied().collect();
-        self.server_groups.iter().all(|group| {
-            let machines = self.machines_in_use(*group);
+        (1..).zip(&self.server_groups).all(|(server, group)| {
+            let mut machines = self.machines_in_use(*group);
+            if let Some(voters) = nodes.voters(server) {
+                if !nodes.has_quorum(server, servers) {
+                    return false;
+                }
+                machines = machines & voters;
+            }
             self.rosters.iter().all(|possible| possible.roster.is_majority(machines, servers))
         })
     }
@@ -243,7 +278,7 @@ mod tests {
         {
             majority.observe(&Observed { index: at, at, event: &event, note: None }, &Roster::default());
             if let Event::Effect(Effect::Printed { line, .. }) = event {
-                majority.add_entry(str::from_utf8(line).unwrap());
+                majority.add_entry(str::from_utf8(line).unwrap(), &RaftNodes::default());
             }
         }
         majority.breach().is_some()
@@ -253,7 +288,8 @@ mod tests {
     fn each_group_needs_its_own_majority() {
         let mut majority = Majority::new(10, vec![0, 0, 0, 1]);
         majority.is_up.extend((1..=4).map(|node| (node, true)));
-        assert!(majority.is_majority(&[1, 2, 4]) && !majority.is_majority(&[1, 2, 3]));
+        let nodes = RaftNodes::default();
+        assert!(majority.is_majority(&[1, 2, 4], &nodes) && !majority.is_majority(&[1, 2, 3], &nodes));
     }
 
     #[test]

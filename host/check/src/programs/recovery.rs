@@ -23,11 +23,16 @@ use std::ops::Range;
 
 /// The clients of a cluster, as far as the checks depend on them.
 #[derive(Clone, Copy, Debug, Default)]
+#[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct Clients {
     /// The time at which the faults end.
     pub faults_end: Micros,
     /// Whether the run has random faults or scripted steps, so that it has something to recover from.
     pub meet_faults: bool,
+    /// Whether the cluster has any client.
+    pub exist: bool,
+    /// Whether it has the built-in client, even without a workload.
+    pub is_built_in: bool,
     /// Whether the built-in client sends operations.
     pub has_built_in: bool,
     /// Whether it tries each server. Only then does a time without a success show that no server works.

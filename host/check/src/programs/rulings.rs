@@ -1,33 +1,18 @@
 //! Collects the results of the checkers of programs: one *ruling* for each property that was on.
 //!
 //! Most checkers decide alone. This file handles the cases in which one result depends on another, so that one bug is
-//! not reported twice. It also lists the properties that were off, with the keys that would switch them on.
+//! not reported twice.
 //!
 //! *Facts* are lines in which a server reports the steps of its Raft, such as votes and commits. An *excuse* is a
 //! reason why a failure does not count, such as a disk fault. The *settle window* is the time after the faults in which
 //! the cluster must recover. A `Breach` is a violation.
 
-use super::{
-    ELECTION_SAFETY, JudgedHistory, LIVENESS, LOG_RULES, MACHINE_LIMITS, MEMBER_CATCHES_UP, PROGRAMS, Programs,
-};
+use super::{JudgedHistory, LIVENESS, LOG_RULES, MEMBER_CATCHES_UP, PROGRAMS, Programs};
 use crate::excuse::{ExcuseReason, Excuses};
 use crate::facts::JudgedFacts;
-use crate::{Breach, Caveat, Excuse, Missing, Ruling, Status, add_ruling, state_machine_safety, term_monotonic};
+use crate::{Breach, Caveat, Excuse, Missing, Ruling, Status, add_ruling};
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use raftbox_observe::members::NodeSet;
-
-/// The properties of a Raft cluster that its file must switch on, each with the keys for that.
-const OPTIONAL_PROPERTIES: [(&str, &str); 6] = [
-    (ELECTION_SAFETY, "`log.leader` with {term}"),
-    (term_monotonic::NAME, "`log.term`"),
-    (state_machine_safety::NAME, "`log.applied` with {hash}"),
-    (MEMBER_CATCHES_UP, "a client and `log.applied`"),
-    (LIVENESS, "a client and `log.leader`"),
-    (crate::LINEARIZABILITY, "a client"),
-];
-
-/// The most important rules that only facts can show.
-const RULES_NEEDING_FACTS: [&str; 3] = ["election-restriction", "saved-before-reply", "commit-rule"];
 
 /// Whether a violation says that the clients get no successes: during the faults, or by their exit after them.
 fn is_lack_of_progress(breach: &Breach) -> bool {
@@ -129,50 +114,6 @@ impl Programs {
         self.judged_facts.get_or_init(|| self.facts.judge_with_stable_periods(&self.stable_periods()))
     }
 
-    /// The properties that a cluster of several servers lacks among its `rulings`, each with what switches it on.
-    pub(crate) fn disabled_properties(&self, rulings: &[Ruling]) -> Vec<(&'static str, String)> {
-        // Such a run can lack a ruling that its file has switched on.
-        if rulings.iter().any(|ruling| ruling.property == MACHINE_LIMITS) {
-            return Vec::new();
-        }
-
-        let has_several_servers = self.groups.server_groups.len() > 1;
-        let is_off = |property: &str| has_several_servers && rulings.iter().all(|ruling| ruling.property != property);
-        let facts = self.judged_facts();
-
-        let mut disabled = Vec::new();
-        for (property, keys) in OPTIONAL_PROPERTIES {
-            let is_listed_by_facts = facts.disabled_rules.iter().any(|(listed, _)| *listed == property);
-            if is_off(property) && !is_listed_by_facts {
-                disabled.push((property, self.still_needed_for(property, keys)));
-            }
-        }
-
-        let is_raft_without_facts =
-            self.leaders.has_roles && facts.rulings.is_empty() && facts.disabled_rules.is_empty();
-        for rule in RULES_NEEDING_FACTS {
-            if is_raft_without_facts && is_off(rule) {
-                disabled.push((rule, "facts, as in docs/reference/taps.md".into()));
-            }
-        }
-
-        disabled.extend(facts.disabled_rules.iter().cloned());
-        disabled
-    }
-
-    /// Adapts the `keys` that switch a property on to what this cluster already has.
-    fn still_needed_for(&self, property: &str, keys: &str) -> String {
-        match property {
-            ELECTION_SAFETY if self.leaders.logs.has_several_groups() => format!("{keys} and {{group}}"),
-            LIVENESS if self.leaders.has_roles && self.settle_window.is_some() => {
-                "a client that goes on after the faults".into()
-            }
-            LIVENESS if self.leaders.has_roles => "a client".into(),
-            MEMBER_CATCHES_UP if self.clients.has_built_in => "`log.applied`".into(),
-            _ => keys.to_owned(),
-        }
-    }
-
     /// The failures so far that do not count.
     #[doc(hidden)]
     #[must_use]
@@ -209,7 +150,15 @@ impl Programs {
             self.running_servers().iter().filter(|node| self.members.must_catch_up(*node, settle_window)).collect();
 
         loop {
-            let status = self.replicas.catch_up_status(self.last_event, settle_window, is_over, &judged)?;
+            // The replies to `state` and a tap can both show a lag. A pass by one of them is enough evidence.
+            let by_reports = self.replicas.catch_up_status(self.last_event, settle_window, is_over, &judged);
+            let statuses = by_reports.into_iter().chain(self.tapped_catch_up_status(settle_window, &judged));
+            let status = statuses.min_by_key(|status| match status {
+                Status::Violated(_) => 0,
+                Status::Unknown(_) => 1,
+                Status::Held => 2,
+                Status::Unobserved(_) => 3,
+            })?;
             let Status::Violated(breach) = status else {
                 return Some(Ruling::new(MEMBER_CATCHES_UP, status).after_examining(judged.len()));
             };

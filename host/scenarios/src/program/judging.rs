@@ -19,6 +19,7 @@ use crate::step::{Act, Name};
 use crate::{FaultKind, FaultTrait, Protocol, Scenario, Workload};
 use raftbox_check::programs::{Clients, OperatorSettings, Programs, Starts};
 use raftbox_event::{Endpoint, Lever, NodeId};
+use raftbox_observe::facts::RaftNodes;
 use raftbox_observe::logs::progress::{self, Progress};
 use raftbox_observe::logs::{self, HostNames, Logs};
 use std::collections::BTreeMap;
@@ -48,6 +49,7 @@ impl Plan {
         Programs::new(scenario.group_numbers(), scenario.logs(), recovery_window)
             .with_starts(scenario.start_checks())
             .with_servers(scenario.servers_that_need_not_sync(), has_other_servers)
+            .with_raft_nodes(scenario.raft_nodes())
             .with_clients(scenario.client_checks())
             .with_operator(scenario.operator_checks())
             .with_stale_reads(middle_of_pause)
@@ -126,6 +128,12 @@ impl Scenario {
         Progress::new(rules, self.has_built_in_rules(), reporting_servers).with_groups(self.groups())
     }
 
+    /// Returns a reader for the voters and the followers that facts show. In a run of release 0.1.7, it knows no server.
+    #[must_use]
+    pub fn raft_nodes(&self) -> RaftNodes {
+        if self.has_rules_of_0_1_7 { RaftNodes::default() } else { RaftNodes::new(self.group_numbers()) }
+    }
+
     /// Whether the checkers learn the state of a server: from the client's request `state`, or else from its log.
     fn reports_state(&self, node: NodeId) -> bool {
         let has_state_request = self.client.as_ref().is_some_and(|client| client.state.is_some());
@@ -167,6 +175,8 @@ impl Scenario {
         Clients {
             faults_end: self.duration.0,
             meet_faults: !self.step.is_empty() || FaultKind::ALL.iter().any(|kind| self.faults.has(*kind)),
+            exist: self.client_programs() > 0,
+            is_built_in: self.built_in_clients().next().is_some(),
             has_built_in: has_workload && self.built_in_clients().next().is_some(),
             tries_all_servers: self.built_in_clients().any(|client| client.servers.is_empty()),
             write_only_new_values: self.clients_write_only_new_values(),

@@ -299,7 +299,7 @@ impl Programs {
     fn has_lagging_member(&mut self, nodes: &Nodes) -> bool {
         let roster = self.roster();
         let Some(replicas) = &mut self.replicas else { return false };
-        let mut members = replicas.lagging_servers().into_iter().filter(|node| roster.server(*node).is_member());
+        let mut members = replicas.lagging_servers(&roster).into_iter().filter(|node| roster.server(*node).is_member());
         members.any(|node| !nodes[node].has_exited && (nodes[node].is_up || !self.is_healed))
     }
 }

@@ -69,9 +69,7 @@ fn findings(run: &CalmRun) -> Vec<Finding> {
     findings.extend(by_server(run, &refusals));
     findings.push(leadership(run));
     findings.extend(run.operations.iter().map(|(name, results)| operation(name, results)));
-    if run.operations.is_empty() {
-        findings.push((State::Unknown, "no client has sent a request, so raftbox cannot judge any answer".into()));
-    }
+    findings.extend(missing_history(run));
     for location in &run.busy_loops {
         findings.push((State::Unknown, format!("the loop at {location} never waits, which makes each seed slow")));
     }
@@ -142,6 +140,9 @@ fn leadership(run: &CalmRun) -> Finding {
             (State::Works, format!("S{node} becomes the leader at {}, by its log", seconds(at)))
         }
         (None, true) => (State::Problem, "no server becomes the leader".into()),
+        (None, false) if run.has_leader_rule => {
+            (State::Unknown, "raftbox sees no leader: no line matches `log.leader`".into())
+        }
         (None, false) => (
             State::Unknown,
             "raftbox sees no leader. If a server prints a line when it is elected, add it to [program], for example \
@@ -149,6 +150,18 @@ fn leadership(run: &CalmRun) -> Finding {
                 .into(),
         ),
     }
+}
+
+fn missing_history(run: &CalmRun) -> Option<Finding> {
+    if run.has_history {
+        return None;
+    }
+    let sentence = if run.has_requests {
+        "the client prints no history, so raftbox judges only its exit code and its assertions"
+    } else {
+        "no client has sent a request, so raftbox cannot judge any answer"
+    };
+    Some((State::Unknown, sentence.into()))
 }
 
 fn operation(name: &str, results: &Results) -> Finding {
@@ -168,6 +181,16 @@ fn operation(name: &str, results: &Results) -> Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_client_without_a_history_has_still_sent_requests() {
+        let remark = |has_requests, has_history| {
+            missing_history(&CalmRun { has_requests, has_history, ..CalmRun::default() }).map(|(_, sentence)| sentence)
+        };
+        assert!(remark(false, false).unwrap().starts_with("no client has sent"));
+        assert!(remark(true, false).unwrap().starts_with("the client prints no history"));
+        assert_eq!(remark(true, true), None);
+    }
 
     #[test]
     fn requests_that_partly_succeed_name_the_commonest_other_reply() {

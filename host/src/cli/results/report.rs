@@ -147,7 +147,8 @@ impl Report<'_> {
 
     /// Whether the report prints a gap. Most gaps only limit a pass, so a failure or a replay leaves them out.
     pub(crate) fn is_relevant(&self, gap: &Gap) -> bool {
-        gap.is_observation() || (self.requires_scope && self.failures().is_empty() && gap.concerns_one_run())
+        let has_own_mix = self.header.plan.scenario.faults.swarm;
+        gap.is_observation() || (self.requires_scope && self.failures().is_empty() && gap.concerns_one_run(has_own_mix))
     }
 }
 

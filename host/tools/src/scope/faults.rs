@@ -120,6 +120,13 @@ impl Diagnosis {
         Self { absence, message: format!("the fault `{}` never happened: {why}", kind.key()) }
     }
 
+    /// Rewords it for a run in which the user sees the `effect` of this kind, because something else has had it.
+    fn admit(&mut self, kind: FaultKind, effect: &str, obstacle: Option<&str>) {
+        // Without an obstacle, the reason must hold for all seeds of a search.
+        let why = obstacle.unwrap_or("it was not drawn, or found no target; run more seeds, or use a shorter `every`");
+        self.message = format!("only steps or other faults caused {effect}, and not `faults.{}`: {why}", kind.key());
+    }
+
     /// Diagnoses a kind without an obstacle in one run. `why_idle` is the reason that the run itself gives.
     fn from_run(kind: FaultKind, starts: &[usize], why_idle: Option<&str>) -> Self {
         let rare = |why: &str| Self::new(kind, Absence::Rare, why);
@@ -291,8 +298,9 @@ impl Scope {
             // The item uses the diagnosis only if its count is 0.
             let why_missed = starts.iter().find_map(|start| misses.get(start)).map(|miss| miss.why.as_str());
             let is_lever = kind.has_trait(FaultTrait::Lever) && scenario.has_programs();
-            let mut diagnosis = match find_obstacle(scenario, kind, interval) {
-                Some(obstacle) => Diagnosis::new(kind, Absence::Certain, &obstacle),
+            let obstacle = find_obstacle(scenario, kind, interval);
+            let mut diagnosis = match &obstacle {
+                Some(obstacle) => Diagnosis::new(kind, Absence::Certain, obstacle),
                 // A *lever* makes a server's Raft library do something, such as taking a snapshot. The library may lack
                 // it, and only the step's miss says so.
                 None if is_lever && effective_starts.is_empty() => Diagnosis::from_run(kind, starts, why_missed),
@@ -300,6 +308,14 @@ impl Scope {
             };
             let absence = if is_required { diagnosis.absence } else { Absence::Normal };
             self.add(Topic::Fault, kind.key(), Item::counted(count).if_absent(absence, &diagnosis.message));
+
+            if count == 0
+                && effective_starts.is_empty()
+                && let Some(effect) = counter.visible_effect(kind)
+            {
+                diagnosis.admit(kind, effect, obstacle.as_deref());
+                self.caused_otherwise.insert(kind.key().into(), diagnosis.message.clone());
+            }
 
             // Fault points, which come last, have no time of their own. So they do not make up for a run that is too
             // short for all other kinds.

@@ -35,6 +35,29 @@ impl Counter {
         }))
     }
 
+    /// Names the usual effect of a kind of fault, if the run has had it from any cause, such as a step.
+    pub(super) fn visible_effect(&self, kind: FaultKind) -> Option<&'static str> {
+        let has = |happening| self.get(happening) > 0;
+        let is_requested = self.requested.contains(&kind);
+        let (has_happened, effect) = match kind {
+            FaultKind::Crash => (has(Happening::Crash) || has(Happening::CrashInTurn), "crashes"),
+            FaultKind::Pause => (has(Happening::Pause), "pauses"),
+            FaultKind::Partition => (has(Happening::Cut), "cut links"),
+            FaultKind::Rot => (has(Happening::Rot), "corrupted bytes"),
+            FaultKind::Wipe => (has(Happening::Wipe), "wiped disks"),
+            FaultKind::Swap => (has(Happening::Swap), "swapped disks"),
+            FaultKind::Lie => (has(Happening::LyingDisk), "lying disks"),
+            FaultKind::Kill => (is_requested, "kills"),
+            FaultKind::Terminate => (is_requested, "shutdowns"),
+            FaultKind::Clock => (is_requested, "jumps of clocks"),
+            FaultKind::Transfer | FaultKind::Members | FaultKind::Compact => {
+                (self.accepted.contains(&kind), "such requests")
+            }
+            _ => return None,
+        };
+        has_happened.then_some(effect)
+    }
+
     /// Returns the reason why no fault of a kind can have had an effect.
     pub(super) fn idle_kind(&self, kind: FaultKind) -> Option<&'static str> {
         let has_hit_calls = self.calls_hit(kind) != Some(0);

@@ -12,10 +12,12 @@ use raftbox_scenario::expectation::Expectations;
 /// Shows one property: its claim in words, and below it the name and the details of the result.
 fn property_row(page: Page, ruling: Ruling) -> impl IntoView {
     let name = ruling.property;
+    let is_judged = ruling.is_judged();
     let inconclusive_reason = ruling.inconclusive().unwrap_or_default();
 
     let (class, details) = match ruling.status {
-        Status::Held => ("holds", view! { <small>{name}</small> }.into_any()),
+        Status::Held if is_judged => ("holds", view! { <small>{name}</small> }.into_any()),
+        Status::Held => ("open", view! { <small>{format!("{name} had nothing to judge")}</small> }.into_any()),
         Status::Violated(breach) => {
             let event = breach.event.get();
             let at = breach.at;

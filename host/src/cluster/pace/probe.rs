@@ -1,0 +1,331 @@
+//! Runs *probes*: runs whose only fault is a crash of the leader, to see how soon another server leads.
+//!
+//! That crash must wait until the cluster has *formed*. Many products start with one voter, and let the other servers
+//! join later. *Facts*, the lines in which servers report their Raft, show the voters:
+//!
+//! ```text
+//!  2.0 s   S1 leads, and is the only voter
+//!  2.5 s   the first probe would crash S1, so it stops; a run without faults follows
+//! 22.0 s   in that run, S2 and S3 become voters
+//! 22.5 s   the second probe crashes S1
+//! ```
+//!
+//! Without such facts, only a successor proves that the cluster has formed. So each probe without one is followed by a
+//! probe with a later crash.
+
+use super::Abilities;
+use crate::Error;
+use crate::cluster::built::Built;
+use crate::cluster::nodes::Engine;
+use raftbox_abi::note::Role;
+use raftbox_event::trace::Keep;
+use raftbox_event::units::Span;
+use raftbox_event::{Cause, Effect, Event, Micros, NodeId, printable};
+use raftbox_observe::Observed;
+use raftbox_observe::facts::{self, RaftNodes};
+use raftbox_observe::host_line::HostLine;
+use raftbox_observe::logs::Logs;
+use raftbox_observe::members::NodeSet;
+use raftbox_programs::Disk;
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::step::{Act, Step, Target, When};
+use raftbox_scenario::{Faults, Network, Scenario};
+use raftbox_sim::simulation::Simulation;
+use serde::{Deserialize, Serialize};
+use std::io::Write;
+
+/// The longest time for each of the two elections.
+pub(super) const PATIENCE: Micros = 20_000_000;
+/// The time for which a probe waits for each further voter, unless the user's runs are longer.
+const JOIN_PATIENCE: Micros = 120_000_000;
+/// The time between the forming of the cluster and the crash of its leader.
+const REIGN: Micros = 500_000;
+/// The same time in a second attempt, after no successor appeared. A voter may have started late.
+const LONG_REIGN: Micros = 15_000_000;
+/// The times from the first election to the crash in further attempts, if no facts show the voters.
+const BLIND_REIGNS: [Micros; 4] = [2_000_000, 8_000_000, 32_000_000, JOIN_PATIENCE];
+
+/// The smallest Raft group that still has a majority after one crash.
+pub(super) const FAULT_TOLERANT_VOTERS: u32 = 3;
+
+/// Returns the time after which a probe stops waiting for the next voter.
+pub(super) fn join_patience(scenario: &Scenario) -> Micros {
+    JOIN_PATIENCE.max(scenario.duration.0)
+}
+
+/// Returns the cluster without faults, except a crash of its leader, `reign` after the first election.
+pub(super) fn probe_scenario(scenario: &Scenario, reign: Micros) -> Result<Scenario, Error> {
+    // A step needs an action. Resuming a leader that is not paused does nothing, so the first step only waits for the
+    // election.
+    let step = vec![
+        Step { when: When::Once("a leader is known".parse().map_err(Error::Input)?), act: Act::Resume(Target::Leader) },
+        Step { when: When::Then(Span(reign)), act: Act::Crash(Target::Leader, None) },
+    ];
+    let network = Network { latency: scenario.network.latency, ..Network::default() };
+    // This leaves room for two elections, and for the reign between them.
+    let duration = Span(3 * PATIENCE);
+    Ok(Scenario { step, network, duration, faults: Faults::default(), expect: None, ..scenario.clone() })
+}
+
+/// Returns a scenario that repeats a probe without a successor, and is long enough to violate `liveness`.
+pub(super) fn failing_scenario(scenario: &Scenario, reign: Micros) -> Result<Scenario, Error> {
+    let duration = Span(2 * PATIENCE + scenario.settle.0 + (reign - LONG_REIGN));
+    Ok(Scenario { duration, ..probe_scenario(scenario, reign)? })
+}
+
+/// The result of a crash of the leader.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Succession {
+    Measured {
+        /// The time of the first leader.
+        start: Micros,
+        /// The time from its crash to its successor.
+        election: Micros,
+        /// The time of that crash, if it had to wait for the cluster.
+        formed_late_at: Option<Micros>,
+        abilities: Abilities,
+    },
+    /// The logs show no leader, or the run ends too early.
+    Unseen,
+    /// So few servers have become voters that no successor is possible.
+    TooFewVoters,
+    /// No other server led within [`PATIENCE`].
+    Missing {
+        /// Whether facts show that. A log rule could just have missed the line.
+        by_facts: bool,
+        /// A time from the first election to a crash that shows it.
+        reign: Micros,
+    },
+}
+
+/// The results of all probes.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Findings {
+    /// One for each seed, up to the first that measures no pace.
+    pub(super) successions: Vec<Succession>,
+    /// The servers that should vote, and never did.
+    pub(super) non_voters: Vec<NodeId>,
+    /// The time at which a probe has stopped waiting for them.
+    pub(super) waited: Micros,
+}
+
+/// Names each loop that never waits, as soon as a probe meets it. Such a loop can make the probes take minutes.
+pub(super) struct BusyLoops<'a> {
+    pub(super) locations: Vec<String>,
+    pub(super) notes: &'a mut dyn Write,
+}
+
+impl BusyLoops<'_> {
+    fn observe(&mut self, event: &Event<'_>) {
+        if let Event::Effect(Effect::Printed { line, .. }) = event
+            && let Some(HostLine::Loop(location)) = HostLine::parse(&String::from_utf8_lossy(line))
+        {
+            self.report(location);
+        }
+    }
+
+    pub(super) fn report(&mut self, location: &str) {
+        if self.locations.iter().any(|known| known == location) {
+            return;
+        }
+        self.locations.push(location.to_owned());
+
+        // A failed write is ignored here. A later write to `notes` reports the error.
+        let advice = "so each simulated second costs about a real one, or more. Let it sleep, or wait for a channel";
+        drop(writeln!(self.notes, "warning: the loop at {} never waits, {advice}", printable(location)));
+        drop(self.notes.flush());
+    }
+}
+
+/// The observations of one run.
+#[derive(Default)]
+struct Probe {
+    logs: Logs,
+    nodes: RaftNodes,
+    abilities: Abilities,
+    first_elected_at: Option<Micros>,
+    crashed_at: Option<Micros>,
+    election_time: Option<Micros>,
+    /// Whether facts have shown a leader.
+    by_facts: bool,
+    /// The fewest servers that should vote and did not, before the crash. It is `None` until facts show the voters.
+    missing_voters: Option<NodeSet>,
+    /// The time at which `missing_voters` last changed.
+    grown_at: Micros,
+    now: Micros,
+}
+
+impl Probe {
+    fn observe(&mut self, observed: &Observed<'_>, voters: NodeSet) {
+        self.abilities.observe(observed.event);
+        if matches!(observed.event, Event::Cause(Cause::Crash { .. })) {
+            self.crashed_at.get_or_insert(observed.at);
+        }
+
+        let is_fact = facts::text(observed.event).is_some();
+        self.nodes.observe(observed);
+        if is_fact
+            && self.crashed_at.is_none()
+            && self.missing_voters != Some(NodeSet::EMPTY)
+            && let Some(missing) = self.nodes.missing_voters(voters)
+            && self.missing_voters.is_none_or(|earlier| missing.len() < earlier.len())
+        {
+            self.missing_voters = Some(missing);
+            self.grown_at = observed.at;
+        }
+
+        let line = self.logs.observe(observed.event);
+        if line.is_some_and(|line| line.is_new && line.server.role == Some(Role::Leader)) {
+            self.by_facts |= is_fact;
+            self.first_elected_at.get_or_insert(observed.at);
+            if let Some(crashed_at) = self.crashed_at {
+                self.election_time.get_or_insert(observed.at - crashed_at);
+            }
+        }
+    }
+
+    /// Whether facts show that the cluster had not formed in time for the crash.
+    fn was_too_early(&self) -> bool {
+        match self.missing_voters {
+            Some(missing) => !missing.is_empty() && self.crashed_at.is_some(),
+            None => self.nodes.has_nodes() && self.first_elected_at.is_none(),
+        }
+    }
+
+    /// Whether the crash has had its effect, or the run has waited long enough for that.
+    fn is_decided(&self, first_leader_by: Micros, reign: Micros) -> bool {
+        let deadline = match (self.crashed_at, self.first_elected_at) {
+            (Some(crashed_at), _) => crashed_at + PATIENCE,
+            (None, Some(elected_at)) => elected_at + reign + PATIENCE,
+            (None, None) => first_leader_by,
+        };
+        self.election_time.is_some() || self.now >= deadline
+    }
+}
+
+/// Runs the probes of a cluster.
+pub(super) struct Prober<'a, 'notes> {
+    pub(super) built: &'a Built,
+    pub(super) disk: &'a Disk,
+    /// The servers for whose vote a crash waits.
+    pub(super) voters: NodeSet,
+    /// Whether the servers should replace a crashed leader.
+    pub(super) needs_successor: bool,
+    pub(super) loops: &'a mut BusyLoops<'notes>,
+}
+
+impl Prober<'_, '_> {
+    /// Probes some seeds, up to the first one that measures no pace.
+    pub(super) fn measure(mut self, seed_count: u64) -> Result<Findings, Error> {
+        let mut findings = Findings::default();
+        for seed in 0..seed_count {
+            let succession = self.measure_seed(seed, &mut findings)?;
+            let is_measured = matches!(succession, Succession::Measured { .. });
+            findings.successions.push(succession);
+            if !is_measured {
+                break;
+            }
+        }
+        Ok(findings)
+    }
+
+    fn measure_seed(&mut self, seed: u64, findings: &mut Findings) -> Result<Succession, Error> {
+        // Most clusters form at once. With few voters, there is no election to wait for.
+        let awaits_voters = self.voters.len() >= FAULT_TOLERANT_VOTERS;
+        let is_too_early = |probe: &Probe| awaits_voters && probe.crashed_at.is_some() && probe.was_too_early();
+        let scenario = probe_scenario(&self.built.scenario, REIGN)?;
+        let mut probe = self.run(scenario, seed, |probe| is_too_early(probe) || probe.is_decided(PATIENCE, REIGN))?;
+
+        // Otherwise find the time from the first election to the last new voter.
+        let mut growth = 0;
+        let mut first_leader_by = PATIENCE;
+        let mut is_late = false;
+        if awaits_voters && probe.was_too_early() {
+            let watched = self.watch_growth(seed)?;
+            let Some(first_elected_at) = watched.first_elected_at else { return Ok(Succession::Unseen) };
+
+            // Later seeds do not wait for the servers that stay without a vote.
+            if let Some(missing) = watched.missing_voters.filter(|missing| !missing.is_empty()) {
+                self.voters = self.voters - missing;
+                findings.non_voters.extend(missing.iter());
+                findings.waited = watched.now;
+                if self.needs_successor && self.voters.len() < FAULT_TOLERANT_VOTERS {
+                    return Ok(Succession::TooFewVoters);
+                }
+            }
+
+            is_late = watched.grown_at > first_elected_at + REIGN || first_elected_at >= PATIENCE;
+            if is_late {
+                growth = watched.grown_at.saturating_sub(first_elected_at);
+                first_leader_by += first_elected_at;
+            }
+            probe = self.crash_leader(seed, first_leader_by, growth + REIGN)?;
+        }
+
+        let is_blind = probe.missing_voters.is_none();
+        let later_reigns: &[Micros] = if is_blind { &BLIND_REIGNS } else { &[LONG_REIGN] };
+        for reign in later_reigns {
+            if !self.needs_successor || !self.lacks_successor(&probe) {
+                break;
+            }
+            probe = self.crash_leader(seed, first_leader_by, growth + reign)?;
+            is_late |= is_blind;
+        }
+
+        Ok(match (probe.first_elected_at, probe.election_time) {
+            (Some(start), Some(election)) => {
+                let formed_late_at = probe.crashed_at.filter(|_| is_late);
+                Succession::Measured { start, election, formed_late_at, abilities: probe.abilities }
+            }
+            _ if self.lacks_successor(&probe) => {
+                Succession::Missing { by_facts: probe.by_facts, reign: growth + LONG_REIGN }
+            }
+            _ => Succession::Unseen,
+        })
+    }
+
+    /// Whether no server has led after the crash, although the run has left time for that.
+    fn lacks_successor(&self, probe: &Probe) -> bool {
+        // Without clients, a run can end early because no event is left. Then no leader would have appeared later
+        // either.
+        let had_time = |crashed_at| probe.now >= crashed_at + PATIENCE || self.built.scenario.client_programs() == 0;
+        probe.election_time.is_none() && probe.crashed_at.is_some_and(had_time)
+    }
+
+    /// Runs the cluster without faults, until all servers vote or no further one has come for long.
+    fn watch_growth(&mut self, seed: u64) -> Result<Probe, Error> {
+        let patience = join_patience(&self.built.scenario);
+        let duration = Span(patience * Micros::from(self.voters.len() + 1));
+        let scenario = Scenario { step: Vec::new(), duration, ..probe_scenario(&self.built.scenario, 0)? };
+        self.run(scenario, seed, |probe| {
+            let has_formed = probe.missing_voters == Some(NodeSet::EMPTY) && probe.first_elected_at.is_some();
+            has_formed || probe.now >= probe.grown_at + patience
+        })
+    }
+
+    /// Crashes the leader `reign` after the first election, and waits for its successor.
+    fn crash_leader(&mut self, seed: u64, first_leader_by: Micros, reign: Micros) -> Result<Probe, Error> {
+        let mut scenario = probe_scenario(&self.built.scenario, reign)?;
+        scenario.duration = scenario.duration.max(Span(first_leader_by + reign + PATIENCE));
+        self.run(scenario, seed, |probe| probe.is_decided(first_leader_by, reign))
+    }
+
+    fn run(&mut self, scenario: Scenario, seed: u64, is_done: impl Fn(&Probe) -> bool) -> Result<Probe, Error> {
+        let mut probe = Probe { logs: scenario.logs(), nodes: scenario.raft_nodes(), ..Probe::default() };
+        let Engine::Programs(engine) = self.built.nodes.engine_on(self.disk)? else { return Ok(probe) };
+        let header = self.built.nodes.header(Plan { scenario, seed, interventions: Vec::new() });
+        let mut run = Simulation::start(engine, &header, Keep::Nothing)?;
+
+        while !is_done(&probe) {
+            let has_stepped = run.step(|observed| {
+                self.loops.observe(observed.event);
+                probe.observe(observed, self.voters);
+            })?;
+            probe.now = run.record().trace.at();
+            if !has_stepped {
+                break;
+            }
+        }
+        Ok(probe)
+    }
+}
