@@ -17,9 +17,9 @@
 //!
 //! - Inconclusive without: a commit of a follower
 //! - For servers: No running member stays behind the others after the faults. The target is the highest index when the
-//!   clients end, or about halfway through `settle` if that is earlier. With `log.applied`, each known member must apply
-//!   it by the end of `settle`. With only a tap, a voter or a declared learner fails if it lacks that entry, and has got
-//!   none in the second half of `settle`.
+//!   clients end, or about halfway through `settle` if that is earlier. With `log.applied`, each known member must
+//!   apply it by the end of `settle`. With only a tap, a voter or a declared learner fails if it lacks that entry, and
+//!   has got none in the second half of `settle`.
 //! - Servers need: a client, and a tap, `log.applied` or `state` in `[client]`
 
 use super::calm::Calm;

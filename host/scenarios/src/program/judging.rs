@@ -128,7 +128,7 @@ impl Scenario {
         Progress::new(rules, self.has_built_in_rules(), reporting_servers).with_groups(self.groups())
     }
 
-    /// Returns a reader for the voters and the followers that facts show. In a run of release 0.1.7, it knows no server.
+    /// Returns a reader for the voters and the followers that facts show. In a run of 0.1.7, it knows no server.
     #[must_use]
     pub fn raft_nodes(&self) -> RaftNodes {
         if self.has_rules_of_0_1_7 { RaftNodes::default() } else { RaftNodes::new(self.group_numbers()) }
