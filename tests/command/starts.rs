@@ -9,7 +9,7 @@ use raftbox_test_support::folder::Folder;
 use raftbox_test_support::wasi::{module, with_file};
 
 /// Runs `raftbox cluster` on a file with these keys, and returns the output and the exit code. The file can name any of
-/// the six modules below.
+/// the modules below.
 fn run(toml: &str, flags: &str) -> (String, u8) {
     let folder = Folder::new();
     // Each module sleeps for some milliseconds, prints its line, and exits with its code. With `None`, it stays up.
@@ -20,13 +20,16 @@ fn run(toml: &str, flags: &str) -> (String, u8) {
         ("slow", 9000, "done", Some(0)),
         ("quits", 1000, "no peer", Some(1)),
         ("panics", 1000, "panic: no peer", Some(2)),
+        ("usage", 0, "usage: store serve", Some(0)),
+        ("leads-and-quits", 1000, "became leader at term 1\\0aself-check failed", Some(1)),
+        ("rescues", 0, "@raft g 1 override\\0a@raft g 1 start term=0 index=0 log-term=0", None),
     ] {
         let end = code.map_or("(call $sleep (i64.const 3600000000000))".into(), |code| {
             format!("(call $exit (i32.const {code}))")
         });
         let body = format!(
             "(call $sleep (i64.const {sleep}000000)) (call $print (i32.const 500) (i32.const {})) {end}",
-            line.len() + 1
+            line.replace("\\0a", "\n").len() + 1
         );
         folder.write(name, module(&format!(r#"(data (i32.const 500) "{line}\0a") (func (export "_start") {body})"#)));
     }
@@ -105,9 +108,9 @@ fn clients_and_random_faults_wait_for_the_setup() {
 }
 
 #[test]
-fn a_restarted_server_fails_only_if_it_panics_or_does_not_stay_up() {
-    // From its third boot on, S1 runs the module that stays up.
-    let recovers = "other = [{ wasm = 'waits', nodes = ['S1'], boot = 3 }]";
+fn a_server_that_still_starts_fails_only_if_it_panics_or_does_not_stay_up() {
+    // From its third boot on, S1 runs the module that leads.
+    let recovers = "other = [{ wasm = 'boss', nodes = ['S1'], boot = 3 }]";
     for client in ["", "client.wasm = 'slow'", "client = { wasm = 'works', start = '500ms' }"] {
         let run = |name: &str, more: &str| {
             run(&format!("nodes = 1\n{client}\n[program]\nwasm = '{name}'\nrestart = '1s'\n{more}"), "")
@@ -126,6 +129,60 @@ fn a_restarted_server_fails_only_if_it_panics_or_does_not_stay_up() {
     }
     let crash = "nodes = 1\nprogram = { wasm = 'works', restart = '1s' }\nstep = [{ at = '1500ms', do = 'crash', node = 'S1' }]";
     assert_eq!(seconds(&run(crash, "").0, "S1 restarts"), [0; 0], "the machine has no power");
+}
+
+#[test]
+fn a_server_that_has_started_needs_a_fault_or_a_key_for_its_exit() {
+    // S1 leads and exits after 1 s, but only once.
+    let cluster = |top: &str, key: &str| {
+        let others = "[{ wasm = 'waits', nodes = ['S1'], boot = 2 }, { wasm = 'waits', nodes = ['S2'] }]";
+        format!("nodes = 2\n{top}\n[program]\nwasm = 'leads-and-quits'\nrestart = '1s'\nother = {others}\n{key}")
+    };
+    let pause = |at| {
+        format!("step = [{{ at = '10ms', do = 'pause', node = 'S2' }}, {{ at = '{at}', do = 'resume', node = 'S2' }}]")
+    };
+    for (top, key, expected_code, text) in [
+        ("", "", 1, "no fault explains this exit"),
+        ("", "exits = [2, 'another line']", 1, "no fault explains this exit"),
+        ("", "exits = ['self-check']", 0, "exit that `exits` lists"),
+        ("", "exits = [1]", 0, "exit that `exits` lists"),
+        (&pause("2s"), "", 0, "exit during or just after a fault"),
+    ] {
+        let (said, code) = run(&cluster(top, key), "");
+        assert!(code == expected_code && said.contains(text), "{top}{key}: {said}");
+        assert_eq!(said.contains("last line of an excused exit: self-check failed"), code == 0, "{said}");
+    }
+
+    let (said, code) = run(&cluster("", "exits = [1]"), "--seeds 0..3");
+    assert!(code == 0 && said.contains("last line of 3 excused exits: self-check failed"), "{said}");
+}
+
+#[test]
+fn servers_that_quit_leave_no_result_unless_nothing_needs_them() {
+    for (first, keys, expected_code) in [
+        ("waits", "client.wasm = 'works'", 3),
+        ("waits", "client = { wasm = 'works', start = '1s' }", 3),
+        ("waits", "faults.pause = { every = '100ms', lasts = '10ms' }", 3),
+        ("boss", "", 3),
+        ("waits", "", 0),
+    ] {
+        let program = format!("program = {{ wasm = 'usage', other = [{{ wasm = '{first}', nodes = ['S1'] }}] }}");
+        let (said, code) = run(&format!("nodes = 3\n{keys}\n{program}"), "");
+        assert_eq!(code, expected_code, "{keys}: {said}");
+        assert_eq!(
+            said.contains("a server has quit: S2 ends with exit code 0; its last line: usage"),
+            code == 3,
+            "{said}"
+        );
+    }
+}
+
+#[test]
+fn a_rescue_leaves_no_result_unless_the_file_allows_it() {
+    let (said, code) = run("nodes = 1\nprogram.wasm = 'rescues'", "");
+    assert!(code == 3 && said.contains("S1 prints `@raft g 1 override`. This rescue"), "{said}");
+    let (said, code) = run("nodes = 1\nprogram = { wasm = 'rescues', rescue = true }", "");
+    assert!(code == 0 && said.contains("left out: most rules of Raft after a rescue"), "{said}");
 }
 
 #[test]

@@ -122,6 +122,8 @@ pub enum Caveat {
     Override,
     /// This bug has caused it, as the reports from inside the Raft library prove.
     LibraryBug(LibraryBug),
+    /// The server has the key `restart`, but neither its start nor a fault explains its exit.
+    NoFault,
 }
 
 impl Breach {
@@ -275,6 +277,7 @@ impl fmt::Display for Caveat {
             Self::Names(names) => write!(f, "; {names}"),
             Self::Override => f.write_str("; if a tool has replaced its state, print the fact `override`"),
             Self::LibraryBug(bug) => write!(f, "; this is a {bug}"),
+            Self::NoFault => f.write_str("; no fault explains this exit, and `exits` does not list it"),
             Self::NoSync => f.write_str("; `syncs = false` accepts a server that does not sync"),
         }
     }

@@ -6,11 +6,12 @@
 //!
 //! A *program* is an ordinary server or client. A *guest* is a Raft node that is written for raftbox.
 
+use crate::programs::PROGRAMS;
 use raftbox_event::{EventNumber, NodeId};
 use std::fmt;
 
 /// A failure that does not count.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Excuse {
     /// The property that the failure violates if excuses are off.
     pub property: &'static str,
@@ -20,6 +21,8 @@ pub struct Excuse {
     pub event: EventNumber,
     /// The kind of failure, and its explanation.
     pub reason: ExcuseReason,
+    /// The last line of a program that has ended, or the reason of its panic.
+    pub last_line: Option<String>,
 }
 
 /// The reason for an excuse. Its text is a fixed phrase, by which a search counts the excuses.
@@ -31,11 +34,19 @@ pub enum ExcuseReason {
     Assertion(DiskTrouble),
     /// A server stopped applying entries because of its disk.
     Lag(DiskTrouble),
-    /// A server with the key `restart` exited.
+    /// A server with the key `restart` exited before it had joined its cluster.
+    Start,
+    /// A server with the key `restart` exited during a fault, or within one election after it.
+    Fault,
+    /// A server exited in a way that its key `exits` lists.
+    Listed,
+    /// A server exited after the leader had removed it from the voters.
+    Removed,
+    /// A server with the key `restart` exited. Only the rules of release 0.1.7 accept this reason.
     Restart,
     /// A server chose an exit code other than 0 after SIGTERM.
     Signal,
-    /// A server exited with code 0 while clients used the cluster, as a removed member does.
+    /// A server exited with code 0 while clients used the cluster. Only those rules accept this reason too.
     EarlyExit,
     /// A guest halted after a fault of its disk.
     DiskHalt,
@@ -68,6 +79,10 @@ impl fmt::Display for ExcuseReason {
             Self::Exit(trouble) => write!(f, "exit {trouble}"),
             Self::Assertion(trouble) => write!(f, "false assertion {trouble}"),
             Self::Lag(trouble) => write!(f, "lag {trouble}"),
+            Self::Start => f.write_str("exit while the cluster starts"),
+            Self::Fault => f.write_str("exit during or just after a fault"),
+            Self::Listed => f.write_str("exit that `exits` lists"),
+            Self::Removed => f.write_str("exit of a removed member"),
             Self::Restart => f.write_str("exit of a server with `restart`"),
             Self::Signal => f.write_str("exit with an error after SIGTERM"),
             Self::EarlyExit => f.write_str("early exit of a server without an error"),
@@ -96,6 +111,9 @@ impl fmt::Display for DiskTrouble {
 pub(crate) struct Excuses {
     /// Whether the scenario counts every failure, also one with a reason.
     pub(crate) are_off: bool,
+    /// Whether the run was saved by release 0.1.7 or earlier. There, `restart` and the exit code 0 excuse each orderly
+    /// exit, only a sync ends the excuse for a disk error, and each server may perform a rescue.
+    pub(crate) need_no_evidence: bool,
     pub(crate) granted: Vec<Excuse>,
 }
 
@@ -112,7 +130,21 @@ impl Excuses {
             return false;
         }
         let Some(reason) = reason else { return false };
-        self.granted.push(Excuse { property, node, event, reason });
+        self.granted.push(Excuse { property, node, event, reason, last_line: None });
         true
+    }
+
+    /// Does the same for the end of a program, whose last line the result shows.
+    pub(crate) fn grant_exit(
+        &mut self,
+        node: NodeId,
+        event: EventNumber,
+        reason: ExcuseReason,
+        last_line: Option<String>,
+    ) -> bool {
+        if !self.are_off {
+            self.granted.push(Excuse { property: PROGRAMS, node, event, reason, last_line });
+        }
+        !self.are_off
     }
 }

@@ -14,6 +14,7 @@
 //! | `step` | a fact, with the life of its node |
 //! | `groups` | sorts the facts into Raft groups, and numbers their nodes |
 //! | `past` | finds the logs from before the run, and the members that a user has forced |
+//! | `rescues` | the steps by which a program switches rules off |
 //! | `twins` | handles nodes of different groups with one ID |
 //! | `replies` | finds the event in which a reply has left its node |
 //! | `source` | turns the facts of a group into notes for its [`RaftJudge`](crate::RaftJudge) |
@@ -30,6 +31,7 @@ mod library_bugs;
 mod machines;
 mod past;
 mod replies;
+mod rescues;
 mod rulings;
 mod saved;
 mod source;
@@ -41,11 +43,13 @@ mod twins;
 use crate::{Ruling, Status};
 pub(crate) use leaders::StablePeriod;
 use machines::Machines;
-use raftbox_event::{EventNumber, NodeId, SERVERS_MAX, printable};
+use raftbox_event::{EventNumber, NodeId, SERVERS_MAX, node_index, printable};
 use raftbox_observe::{EventRef, Observed, facts};
+pub(crate) use rescues::{Rescue, RescueKind};
 use std::ops::Range;
 
-/// raftbox can parse each `@raft` line that a server prints. If it cannot, the run has no result, but does not fail.
+/// raftbox can parse each `@raft` line that a server prints, and no server switches the rules of Raft off by a rescue
+/// that its file does not allow. Otherwise the run has no result, but does not fail.
 ///
 /// - Servers need: printed facts
 pub(crate) const NAME: &str = "raft-facts";
@@ -114,6 +118,8 @@ pub struct JudgedFacts {
     pub old_entries: u64,
     /// Whether each group had a leader in each stable period.
     pub(crate) leader_rulings: Vec<Ruling>,
+    /// The steps that have switched rules off, in order.
+    pub(crate) rescues: Vec<Rescue>,
 }
 
 impl RaftFacts {
@@ -164,7 +170,15 @@ impl RaftFacts {
                 }
             }
         }
+        result.rescues.extend(groups.into_iter().flat_map(|group| group.rescues));
+        result.rescues.sort_by_key(|rescue| rescue.moment);
         result
+    }
+
+    /// Returns the number of a machine's group in the cluster file. It is 0 in a test.
+    fn server_group(&self, machine: NodeId) -> usize {
+        let group = self.servers.as_ref().and_then(|servers| servers.groups.get(node_index(machine)));
+        group.copied().unwrap_or(0)
     }
 
     /// Whether the facts come from a cluster, and not from a test.

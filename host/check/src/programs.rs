@@ -15,6 +15,7 @@
 //! | file | judges or follows |
 //! |---|---|
 //! | `exits`, `starts` | how programs end, and whether they start and stay up |
+//! | `startup`, `fault_periods`, `expected_exits` | the evidence that excuses an exit |
 //! | `leaders` | the roles in the logs, and a leader after the faults |
 //! | `groups` | the Raft groups in the logs, each with its judge of leaders and terms |
 //! | `../facts` | the facts of taps, by the rules of Raft |
@@ -42,6 +43,8 @@ mod disks;
 #[cfg(test)]
 mod excuse_tests;
 mod exits;
+mod expected_exits;
+mod fault_periods;
 mod followers;
 mod groups;
 mod history;
@@ -61,6 +64,7 @@ mod resources;
 mod rulings;
 mod settling;
 mod starts;
+mod startup;
 #[cfg(test)]
 mod tap_tests;
 #[cfg(test)]
@@ -70,6 +74,8 @@ pub use crate::compat::programs::{Failure, Judged};
 #[doc(hidden)]
 pub use exits::KILLED;
 pub(crate) use exits::describe_failure;
+pub use expected_exits::{ExitRules, ExpectedExit};
+pub use fault_periods::Latencies;
 pub use history::{JudgedHistory, entry_in, is_entry};
 #[doc(hidden)]
 pub use left_out::UnjudgedPart;
@@ -85,8 +91,9 @@ use crate::facts::{self, JudgedFacts, RaftFacts, Servers};
 use crate::history::entry::EntryType;
 use calls::UnsupportedCalls;
 use client_checks::ClientChecks;
-use disks::Disks;
-use exits::Exits;
+use disks::{Activity, Disks};
+use exits::{Exits, Run};
+use fault_periods::FaultPeriods;
 use groups::Groups;
 use history::{PrintedHistory, entry_type};
 use leaders::Leaders;
@@ -95,26 +102,27 @@ use machine_limits::MachineLimits;
 use majority::Majority;
 use members::Members;
 use own_assertions::OwnAssertions;
-use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, is_client, is_server};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NAMES_FILE, NodeId, is_client, is_server};
 use raftbox_observe::census::{Census, Resource};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
 use raftbox_observe::facts::RaftNodes;
 use raftbox_observe::host_line::HostLine;
 use raftbox_observe::logs::progress::{Progress, Report};
-use raftbox_observe::logs::{Logs, has_unreadable_value};
+use raftbox_observe::logs::{Logs, Meaning, Reported, has_unreadable_value};
 use raftbox_observe::{EventRef, Observed};
 use reached::Reached;
 use recovery::Recovery;
 use replicas::Replicas;
 use resources::Resources;
 use settling::leaves_time_to_settle;
+use startup::Startup;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::OnceLock;
 
-/// No server or client panics, loops forever or exits with a non-zero code, unless a fault excuses that. Each program
+/// No server or client panics, loops forever or exits with a non-zero code, unless raftbox excuses that. Each program
 /// must start, and each server must stay up. Each client must end within `settle`, and a client that consists of Go
-/// tests must pass them.
+/// tests must pass them. If a server quits with code 0, the run has no result.
 ///
 /// - Servers need: nothing
 pub const PROGRAMS: &str = "programs-end-well";
@@ -181,6 +189,11 @@ pub struct Programs {
     excuses: Excuses,
     disks: Disks,
     exits: Exits,
+    startup: Startup,
+    /// `None` if no server has the key `restart`, so that no fault excuses an exit.
+    fault_periods: Option<FaultPeriods>,
+    /// The servers whose file allows a rescue.
+    rescuers: Vec<NodeId>,
     leaders: Leaders,
     groups: Groups,
     facts: RaftFacts,
@@ -312,11 +325,40 @@ impl Programs {
         self
     }
 
+    /// Describes the exits that need no excuse, and the times by which raftbox recognises the end of a fault. Call it
+    /// after [`with_starts`](Self::with_starts).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_exits(mut self, rules: ExitRules, election: Option<Micros>, latencies: Latencies) -> Self {
+        self.exits.rules = rules;
+        self.startup = Startup::new(election);
+        self.fault_periods = self.exits.starts.restarts_any().then(|| FaultPeriods::new(latencies));
+        self
+    }
+
+    /// Sets the servers that may perform a *rescue*, which replaces the state of a node against the rules of Raft.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_rescuers(self, rescuers: Vec<NodeId>) -> Self {
+        Self { rescuers, ..self }
+    }
+
+    /// Selects the wide excuses of release 0.1.7, for a run that it has saved.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_excuses_of_0_1_7(mut self, are_on: bool) -> Self {
+        self.excuses.need_no_evidence = are_on;
+        self
+    }
+
     /// Processes the next event.
     pub fn observe(&mut self, observed: &Observed<'_>) {
         self.compat_failures.take();
         self.last_event = observed.moment();
         self.machine_limits.observe(observed);
+        if let Some(periods) = &mut self.fault_periods {
+            periods.observe(observed, self.startup.has_had_leader && !self.leaders.logs.has_leader());
+        }
 
         // The programs that the operator runs may fail, so its machine is not judged.
         if self.members.operating.machine.is_some_and(|machine| observed.event.node() == Some(machine)) {
@@ -367,6 +409,7 @@ impl Programs {
                 majority.restart_wait();
             }
         }
+        self.startup.observe(observed);
         let Some(node) = observed.event.node() else { return };
 
         // Apply the log rules, and pass on what they have found.
@@ -383,7 +426,9 @@ impl Programs {
         // Follow the machine and its process.
         self.unsupported_calls.observe(observed);
         self.disks.observe(observed, node);
-        self.exits.observe(observed, node, &self.disks, &self.members, &mut self.excuses);
+        self.observe_work(observed, node, role_report.as_ref(), progress_report.as_ref());
+        let (exits, run, excuses) = self.exits_in_run();
+        exits.observe(observed, node, &run, excuses);
 
         match observed.event {
             Event::Effect(Effect::Printed { line, .. }) => {
@@ -399,6 +444,39 @@ impl Programs {
                 self.recovery.end_clients(observed.at);
             }
             _ => {}
+        }
+    }
+
+    /// Borrows the checker of exits, together with the parts of the run that it reads and writes.
+    fn exits_in_run(&mut self) -> (&mut Exits, Run<'_>, &mut Excuses) {
+        let Self { exits, excuses, disks, members, startup, fault_periods, facts, .. } = self;
+        (exits, Run { disks, members, startup, faults: fault_periods.as_ref(), facts }, excuses)
+    }
+
+    /// Passes on the signs that a machine works, which end the excuses for its start and for its disk errors.
+    fn observe_work(
+        &mut self,
+        observed: &Observed<'_>,
+        node: NodeId,
+        role: Option<&Reported>,
+        progress: Option<&Report>,
+    ) {
+        if let Some(report) = role {
+            self.startup.record_report(observed.at, report);
+        }
+
+        let commits = role.is_some_and(|report| report.meaning == Meaning::Commit && report.is_new);
+        if is_server(node) && (commits || matches!(progress, Some(Report::Applied { .. }))) {
+            self.startup.record_activity(observed.at, node);
+            self.record_activity(node, Activity::Replicates);
+        } else if matches!(*observed.event, Event::Effect(Effect::Write { file, .. }) if file != NAMES_FILE) {
+            self.record_activity(node, Activity::Serves);
+        }
+    }
+
+    fn record_activity(&mut self, node: NodeId, activity: Activity) {
+        if !self.excuses.need_no_evidence {
+            self.disks.record_activity(self.last_event.at, node, activity, self.startup.election());
         }
     }
 
@@ -467,6 +545,12 @@ impl Programs {
         }
 
         self.reached.count_history_entry(&entry);
+        self.startup.record_request();
+        if entry_type(&entry) == Some(EntryType::Ok)
+            && let Some(server) = self.startup.record_success(self.last_event.at, node)
+        {
+            self.record_activity(server, Activity::Serves);
+        }
         if !self.clients.has_built_in {
             self.recovery.add_entry(self.last_event.at, &entry);
         }
@@ -515,7 +599,15 @@ impl Programs {
         while let Some((node, unfinished_line)) = self.long_lines.pop() {
             self.dispatch_whole_line(node, &unfinished_line);
         }
-        self.exits.finish(self.last_event, self.settle_window.as_ref(), &self.disks, self.leaders.has_roles);
+
+        // Without clients, the events end early if all servers are idle.
+        let now = self.last_event;
+        self.startup.finish(if self.exits.rules.has_clients { now.at } else { now.at.max(self.clients.faults_end) });
+
+        let settle_window = self.settle_window.clone();
+        let has_roles = self.leaders.has_roles;
+        let (exits, run, _) = self.exits_in_run();
+        exits.finish(now, settle_window.as_ref(), &run, has_roles);
     }
 
     /// The number of entries in the printed history.

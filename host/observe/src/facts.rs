@@ -147,12 +147,12 @@ pub enum Change<'a> {
     Commit { index: u64 },
     /// `apply index= [hash=]`: when the node passes an entry to its state machine.
     Apply { index: u64, hash: Option<u64> },
-    /// `override`: before a user replaces the node's state, against the rules of Raft. It needs no `start`, and a
-    /// tapped server can print it too.
+    /// `override [call=] [caller=]`: before a rescue replaces the node's state. It needs no `start`, and a tapped server
+    /// can print it too. The result quotes `call`, a function, and `caller`, a source line.
     ///
     /// A tap adds a `cause` if it gives up on the node, for example for its ID. That sets `is_for_id`, and
     /// [`TapLimit::in_fact`] reads the cause.
-    Override { is_for_id: bool },
+    Override { is_for_id: bool, call: Option<&'a str>, caller: Option<&'a str> },
     /// `race term= higher=`: never. The tap of hashicorp/raft reports that one goroutine saves `term`, although another
     /// one has begun to save a `higher` term that the first has not seen.
     Race { term: u64, higher: u64 },
@@ -307,7 +307,11 @@ impl<'a> FieldParser<'a> {
             },
             "commit" => Change::Commit { index: self.number("index")? },
             "apply" => Change::Apply { index: self.number("index")?, hash: self.hash() },
-            "override" => Change::Override { is_for_id: self.choice("cause", &tap_limit::CAUSES)? > 0 },
+            "override" => Change::Override {
+                is_for_id: self.choice("cause", &tap_limit::CAUSES)? > 0,
+                call: self.text("call"),
+                caller: self.text("caller"),
+            },
             "race" => Change::Race { term: self.number("term")?, higher: self.number("higher")? },
             "race-ends" => Change::RaceEnds { term: self.number("term")? },
             _ => return Err("its third word is no kind of fact".into()),

@@ -20,7 +20,7 @@ mod cause;
 mod known;
 mod pasted;
 
-pub use cause::CauseKey;
+pub use cause::{CauseKey, shape};
 pub use known::{Acceptance, Known};
 
 use crate::Scenario;
@@ -99,9 +99,6 @@ impl Failure {
     pub fn name(&self) -> &str {
         match &self.exit {
             Some(Exit { machine, test, .. }) => test.as_ref().unwrap_or(machine),
-            // The property `PROGRAMS`, that no program fails, is undecided only if the program of `[setup]` did not end
-            // in time.
-            None if self.property == PROGRAMS && self.event.is_none() => "[setup]",
             None => &self.property,
         }
     }

@@ -232,6 +232,14 @@ pub struct Program {
     /// this key.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub stale_reads: bool,
+    /// For servers: The exits that you expect, each as its code or as a part of its last line, such as
+    /// `[75, "lost the lease"]`. raftbox excuses them at any time, but no panic.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub exits: Vec<Setting>,
+    /// For servers: Whether the server may replace the state of its Raft node by force, for example with
+    /// `RecoverCluster`. That switches most rules of Raft off, so by default such a run has no result.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub rescue: bool,
 }
 
 keywords! {
@@ -343,6 +351,10 @@ impl Program {
             other.restart = other.restart.take().or_else(|| self.restart.clone());
             other.tap = other.tap.or(self.tap);
             other.syncs = other.syncs.or(self.syncs);
+            other.rescue |= self.rescue;
+            if other.exits.is_empty() {
+                other.exits.clone_from(&self.exits);
+            }
 
             // Its variables, files and folders add to the inherited ones. Its own `env` wins over the shell.
             let from_shell = self.pass_env.iter().filter(|name| !other.env.contains_key(*name));

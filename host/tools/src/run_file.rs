@@ -18,7 +18,7 @@
 
 mod guests;
 
-use crate::compat::formats::{RunFileQuirks, identity_in_head};
+use crate::compat::formats::{RunFileQuirks, identity_in_head, keep_rules_of_0_1_7};
 use raftbox_event::codec::Decoder;
 use raftbox_event::trace::{CHECKPOINT_EVENTS, Checkpoint, Digest, Keep, Trace};
 use raftbox_event::{Event, Micros};
@@ -286,8 +286,11 @@ impl RunFile {
 
         let unterminated = || foreign("its first line has no end; the file may be incomplete");
         let (first_line, rest) = split_line(bytes).ok_or_else(unterminated)?;
-        let head = Self::read_head(first_line)?;
+        let mut head = Self::read_head(first_line)?;
         let quirks = RunFileQuirks::from_format(head.raftbox_run);
+        if quirks.implies_rules_of_0_1_7 {
+            keep_rules_of_0_1_7(&mut head.header);
+        }
 
         let (identity, rest) = if quirks.has_identity_in_head {
             (identity_in_head(first_line).ok_or_else(|| foreign("its first line has no header"))?, rest)

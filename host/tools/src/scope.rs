@@ -104,6 +104,8 @@ pub enum Topic {
     /// A private file or variable that a program did not get. Its count is always 0, so that it is reported as a gap
     /// with a warning.
     Withheld,
+    /// The last line of an excused exit, without its numbers. It counts those exits, and `why` has one whole line.
+    LastLine,
 }
 
 /// The name of the item that counts tests.

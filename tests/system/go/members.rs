@@ -181,7 +181,7 @@ fn the_operator_makes_no_change_whose_majority_needs_a_server_that_has_not_joine
 
 #[test]
 fn a_member_that_restarts_after_the_faults_is_asked_for_its_list() {
-    File { bug: "flaps", program: "restart = '200ms'", ..operated(&[REMOVE]) }
+    File { bug: "flaps", program: "restart = '200ms'\nexits = ['not yet']", ..operated(&[REMOVE]) }
         .gives(0, &["the fault window ends", "S2 ends with exit code 1", "change-completes, members-agree"]);
 }
 

@@ -13,18 +13,19 @@
 //! ```
 //!
 //! If two nodes with the same ID can be different ones (*twins*), raftbox does not guess: it judges each life of that
-//! group alone. It does the same after an *override*, in which a user replaces the state of a node.
+//! group alone. It does the same after an *override*, which replaces the state of a node.
 
+use super::rescues::{self, Rescue, RescueKind};
 use super::step::{FactStep, Life, lives};
 use super::{FactLine, RaftFacts, UnreadableFact, past, replies, twins};
 use crate::quorum::Configuration;
-use raftbox_event::{EventNumber, NodeId, SERVERS_MAX, node_index};
+use raftbox_event::{EventNumber, NodeId, SERVERS_MAX};
 use raftbox_observe::EventRef;
 use raftbox_observe::facts::{Change, RaftFact, Start, TapLimit, ids};
 use std::collections::BTreeMap;
 
 /// Tells the user what raftbox needs to judge a group that has had an override.
-pub(super) const NO_OVERRIDE: &str = "a run in which no user replaces the state of a node";
+pub(super) const NO_OVERRIDE: &str = "a run in which no rescue replaces the state of a node";
 
 /// The distance between the numbers of the nodes on one machine.
 const NUMBER_STRIDE: NodeId = 10;
@@ -44,6 +45,8 @@ pub(super) struct FactGroup<'a> {
     pub(super) needed_to_judge_together: Option<&'static str>,
     /// The events of the overrides, in order. After the first one, the rules of Raft need not hold.
     pub(super) overrides: Vec<EventRef>,
+    /// Describes those overrides, and the start of a twin that no second Raft group explains.
+    pub(super) rescues: Vec<Rescue>,
 }
 
 impl<'a> FactGroup<'a> {
@@ -59,6 +62,16 @@ impl<'a> FactGroup<'a> {
             None
         };
 
+        // No fact reports these overrides, but the log of a restart shows them.
+        let forced_starts = past::find_overrides(&steps);
+        let mut rescues = Vec::new();
+        for life in &forced_starts {
+            rescues.push(Rescue { moment: life.began, machine: life.machine, kind: RescueKind::ForcedMembers });
+        }
+        if has_twins {
+            rescues.extend(rescues::behind_twins(facts, &steps));
+        }
+
         // Each reply gets a second step, at the event in which it has left its node.
         replies::add_departures(&mut steps, &facts.machines, has_twins);
         Self {
@@ -66,8 +79,8 @@ impl<'a> FactGroup<'a> {
             label: name.unwrap_or_default().into(),
             nodes: assign_numbers(&steps, facts.is_cluster()),
             needed_to_judge_together,
-            // No fact reports these overrides, but the log of a restart shows them.
-            overrides: past::find_overrides(&steps),
+            overrides: forced_starts.iter().map(|life| life.began).collect(),
+            rescues,
             steps,
         }
     }
@@ -121,6 +134,7 @@ impl<'a> FactGroup<'a> {
             steps,
             needed_to_judge_together: self.needed_to_judge_together.or(Some(NO_OVERRIDE)),
             overrides: Vec::from_iter(next_override),
+            rescues: Vec::new(),
         }
     }
 }
@@ -137,7 +151,7 @@ struct DeclaredGroup<'a> {
 struct ReportedOverride<'a> {
     declared: DeclaredGroup<'a>,
     node: &'a str,
-    moment: EventRef,
+    rescue: Rescue,
 }
 
 impl ReportedOverride<'_> {
@@ -314,18 +328,26 @@ fn parse_lines(facts: &RaftFacts) -> Result<ParsedRun<'_>, UnreadableFact<'_>> {
     let mut current_lives = BTreeMap::new();
     for line in &facts.lines {
         let fact = RaftFact::read(&line.text).map_err(|reason| UnreadableFact { line, reason })?;
-        let server_group = facts.servers.as_ref().and_then(|servers| servers.groups.get(node_index(line.machine)));
-        let declared = DeclaredGroup { server_group: server_group.copied().unwrap_or(0), name: fact.group_name() };
+        let declared = DeclaredGroup { server_group: facts.server_group(line.machine), name: fact.group_name() };
+        let node_in_process = (line.machine, line.boot, fact.group, fact.node);
 
         // The tool that replaces a state runs no node, so this fact has no life. With `is_for_id`, the fact instead
-        // says that a running node's *tap*, the code that prints its facts, stops reporting.
-        if let Change::Override { is_for_id: false } = fact.change {
-            run.overrides.push(ReportedOverride { declared, node: fact.node, moment: line.moment });
-            continue;
+        // says that a running node's *tap*, the code that prints its facts, stops reporting. A node without
+        // a tap cannot claim that.
+        if let Change::Override { is_for_id, .. } = fact.change {
+            let life_index = current_lives.get(&node_in_process).copied();
+            let is_tap =
+                life_index.is_some_and(|index: usize| run.by_declared_group[&declared].lives[index].start.is_tap);
+            if !is_for_id || !is_tap {
+                let rescue = Rescue::reported(line.moment, line.machine, &fact, &line.text);
+                run.overrides.push(ReportedOverride { declared, node: fact.node, rescue });
+            }
+            if !is_for_id {
+                continue;
+            }
         }
 
         let declared_facts = run.by_declared_group.entry(declared).or_default();
-        let node_in_process = (line.machine, line.boot, fact.group, fact.node);
         if let Change::Start(start) = fact.change {
             current_lives.insert(node_in_process, declared_facts.begin_life(line, fact.node, start));
         }
@@ -350,7 +372,8 @@ pub(super) fn split(facts: &RaftFacts) -> Result<Vec<FactGroup<'_>>, UnreadableF
             let mut group = FactGroup::new(facts, declared.name, steps);
             for reported in &run.overrides {
                 if reported.concerns(declared.server_group, &group) {
-                    group.overrides.push(reported.moment);
+                    group.overrides.push(reported.rescue.moment);
+                    group.rescues.push(reported.rescue.clone());
                 }
             }
             group.overrides.sort_unstable();

@@ -4,9 +4,8 @@
 //! The input is the *facts* of one Raft group: the lines in which its nodes report their steps. `14@5` is the entry at
 //! index 14 with term 5.
 
-use super::step::FactStep;
+use super::step::{FactStep, Life};
 use raftbox_abi::note::{EntryKind, Role};
-use raftbox_observe::EventRef;
 use raftbox_observe::facts::Change;
 use std::collections::BTreeSet;
 
@@ -60,9 +59,9 @@ impl OldLogs {
     }
 }
 
-/// Returns the restarts with a committed change of the members that no node has appended. Only a user can have written
+/// Returns the lives that begin with a committed change of the members that no node has appended. Only a user can have written
 /// that, for example to recover from the loss of a majority.
-pub(super) fn find_overrides(steps: &[FactStep<'_>]) -> Vec<EventRef> {
+pub(super) fn find_overrides<'a>(steps: &[FactStep<'a>]) -> Vec<Life<'a>> {
     let mut started_ids = BTreeSet::new();
     let mut known_changes = BTreeSet::new();
     let mut overrides = Vec::new();
@@ -76,7 +75,7 @@ pub(super) fn find_overrides(steps: &[FactStep<'_>]) -> Vec<EventRef> {
                 if is_first_start {
                     known_changes.insert(start.last);
                 } else if start.ends_with_committed_change && known_changes.insert(start.last) {
-                    overrides.push(step.moment);
+                    overrides.push(step.life);
                 }
             }
             _ => {}

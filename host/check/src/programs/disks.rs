@@ -16,17 +16,30 @@
 //! sync 5 succeeds    recovered: a failure counts again
 //! ```
 //!
-//! After a failed read or `open`, a process may exit at any time. Its writes still work, and so they show no recovery:
-//! a server that gives up during its start often saves other files first, as dragonboat does.
+//! After a failed read or `open`, a process may exit even then. Its writes still work, and so they show no recovery: a
+//! server that gives up during its start often saves other files first, as dragonboat does.
 //!
 //! After a failed write, a process may exit until it has saved that same file again, with a write in a later turn.
 //! Until the task that got the error ends the process, other tasks go on writing. In NATS, those are its other Raft
 //! groups.
+//!
+//! Each of these excuses also ends when the process *goes on* with its work, even if it never syncs. It has gone on if
+//! it still works more than an election after the error, and then lives for one more. The first period leaves time to
+//! notice the error, and the second one to shut down:
+//!
+//! ```text
+//! 1.0 s   a write fails         excused, with elections of 0.6 s
+//! 1.2 s   a write succeeds      excused
+//! 1.8 s   a write succeeds      excused until 2.4 s
+//! ```
+//!
+//! A server whose Raft has stopped can still write its log file, and answer stale reads. So it may lag behind until it
+//! commits or applies entries again.
 
 use crate::{Breach, Caveat, DiskTrouble};
 use raftbox_event::{
-    Cause, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, EventNumber, NAMES_FILE, NodeId, Operation,
-    SyncScope,
+    Cause, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, EventNumber, Micros, NAMES_FILE, NodeId,
+    Operation, SyncScope,
 };
 use raftbox_observe::Observed;
 use std::collections::BTreeMap;
@@ -67,6 +80,25 @@ struct UnwrittenFile {
     is_same_turn: bool,
 }
 
+/// A sign that a process works.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Activity {
+    /// It writes to a file, or answers an operation that succeeds.
+    Serves,
+    /// It commits or applies an entry.
+    Replicates,
+}
+
+/// The work of a process since its last error.
+#[derive(Clone, Copy, Debug, Default)]
+struct WorkSinceError {
+    error_at: Micros,
+    /// The time after which it has gone on, if it has done any work.
+    serves_at: Option<Micros>,
+    /// The same for its work on the entries of Raft.
+    replicates_at: Option<Micros>,
+}
+
 /// The disk of one machine, and what its current process has noticed of it.
 #[derive(Clone, Debug, Default)]
 struct Disk {
@@ -88,11 +120,40 @@ struct Disk {
     unwritten: Option<UnwrittenFile>,
     /// The number of the process's next sync.
     next_sync: u64,
+    /// The time of the machine's last event.
+    now: Micros,
+    work: WorkSinceError,
 }
 
 impl Disk {
     fn encounter(&mut self, trouble: DiskTrouble) {
+        self.on_error();
         self.encountered = Some(EncounteredFault::new(trouble));
+    }
+
+    /// Begins to count the work anew.
+    fn on_error(&mut self) {
+        // An error that the process has left behind must not excuse it again.
+        if self.has_gone_on() {
+            self.encountered = None;
+            self.failed_call = None;
+            self.unwritten = None;
+        }
+        self.work = WorkSinceError { error_at: self.now, ..WorkSinceError::default() };
+    }
+
+    fn has_gone_on(&self) -> bool {
+        self.work.serves_at.is_some_and(|at| at < self.now)
+    }
+
+    fn on_activity(&mut self, now: Micros, activity: Activity, election: Micros) {
+        if now - self.work.error_at <= election {
+            return;
+        }
+        self.work.serves_at.get_or_insert(now + election);
+        if activity == Activity::Replicates {
+            self.work.replicates_at.get_or_insert(now + election);
+        }
     }
 
     fn on_failed_call(&mut self, trouble: DiskTrouble) {
@@ -137,6 +198,7 @@ impl Disk {
     }
 
     fn on_failed_write(&mut self, file: u32) {
+        self.on_error();
         let fault = EncounteredFault::new(DiskTrouble::FailedWrite);
         self.unwritten = Some(UnwrittenFile { file, fault, is_same_turn: true });
     }
@@ -186,6 +248,7 @@ impl Disks {
     /// Processes an event of the machine `node`.
     pub(super) fn observe(&mut self, observed: &Observed<'_>, node: NodeId) {
         let disk = self.disk(node);
+        disk.now = observed.at;
 
         // Each input (`Cause`) begins a turn, except `Decide`, which injects a fault in the middle of one.
         if let Some(unwritten) = &mut disk.unwritten
@@ -251,17 +314,29 @@ impl Disks {
         }
     }
 
-    /// Returns the fault that currently excuses the process of a machine.
+    /// Records that the process of a machine works. `election` is the time that an election may take.
+    pub(super) fn record_activity(&mut self, now: Micros, node: NodeId, activity: Activity, election: Micros) {
+        self.disk(node).on_activity(now, activity, election);
+    }
+
+    /// Returns the fault that currently lets the process of a machine lag behind.
     pub(super) fn excusing_fault(&self, node: NodeId) -> Option<DiskTrouble> {
-        let fault = self.by_machine.get(&node)?.encountered?;
-        Some(fault.trouble)
+        let disk = self.by_machine.get(&node)?;
+        let replicates_again = disk.work.replicates_at.is_some_and(|at| at < disk.now);
+        disk.encountered.filter(|_| !replicates_again).map(|fault| fault.trouble)
+    }
+
+    /// Returns the fault that currently lets an assertion of a machine fail.
+    pub(super) fn fault_excusing_assertion(&self, node: NodeId) -> Option<DiskTrouble> {
+        let disk = self.by_machine.get(&node).filter(|disk| !disk.has_gone_on())?;
+        Some(disk.encountered?.trouble)
     }
 
     /// Returns the fault that currently lets the process of a machine end.
     pub(super) fn fault_excusing_exit(&self, node: NodeId) -> Option<DiskTrouble> {
-        let disk = self.by_machine.get(&node)?;
+        let disk = self.by_machine.get(&node).filter(|disk| !disk.has_gone_on())?;
         let failed_write = disk.unwritten.map(|unwritten| unwritten.fault.trouble);
-        self.excusing_fault(node).or(failed_write).or(disk.failed_call)
+        self.fault_excusing_assertion(node).or(failed_write).or(disk.failed_call)
     }
 
     /// Adds a caveat if the violation concerns a machine whose disk has lost data.

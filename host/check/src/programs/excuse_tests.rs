@@ -10,6 +10,8 @@
 //! read             the server reads damaged or foreign bytes
 //! old boot         a boot on a machine of an old release, which does not record reads
 //! exit, done       the program exits with code 1; with code 0
+//! cut, heal        the link from S1 to S2 goes down; it comes up
+//! leads, success   the server becomes the leader; it answers an operation that succeeds
 //! applied 3 c      any other text is a printed line; this one reports entry 3 with the hash `c`
 //! ```
 //!
@@ -18,7 +20,9 @@
 
 use super::*;
 use crate::{Status, state_machine_safety, term_monotonic};
-use raftbox_event::{Decision, DiskEncounter, DiskFault, LINE_BYTES_MAX, NAMES_FILE, SERVERS_MAX, SyncScope};
+use raftbox_event::{
+    Decision, DiskEncounter, DiskFault, LINE_BYTES_MAX, MessageName, NAMES_FILE, SERVERS_MAX, SyncScope,
+};
 
 /// Returns the events of a step of a script. `sync_count` counts the syncs that its process has begun. Any other text
 /// is a printed line.
@@ -26,6 +30,7 @@ fn events<'a>(node: NodeId, step: &'a str, sync_count: &mut u64) -> Vec<Event<'a
     let note = |note: DiskEncounter| vec![Event::Effect(note.effect(node))];
     let disk = |fault| Cause::Disk { node, fault };
     let write = |file| vec![Event::Effect(Effect::Write { node, file, offset: 0, len: 1, hash: 0 })];
+    let message = MessageName { from: Endpoint::Node(node), to: Endpoint::Client(1), n: 0 };
     let cause = match step {
         "boot" => return [events(node, "old boot", sync_count), note(DiskEncounter::NothingRead)].concat(),
         "old boot" => {
@@ -58,6 +63,24 @@ fn events<'a>(node: NodeId, step: &'a str, sync_count: &mut u64) -> Vec<Event<'a
         "backup" => disk(DiskFault::BackedUp),
         "restore" => disk(DiskFault::Restored { from: 1 }),
         "wait" => Cause::Wake { node, boot: 1, alarm: 0 },
+        "crash" => Cause::Crash { node },
+        "cut" | "heal" => Cause::Link { from: Endpoint::Node(1), to: Endpoint::Node(2), up: step == "heal" },
+        "send" => return vec![Event::Effect(Effect::Sent { message, operation: 0, bytes: &[] })],
+        "arrive" => Cause::Deliver { message, copy: 0, keep: false, alterations: Vec::new() },
+        "failed read" => return note(DiskEncounter::FailedRead),
+        "leads" => return events(node, "became leader at term 1", sync_count),
+        "success" => {
+            let entry = br#"{"process": 0, "type": "ok", "f": "read"}"#;
+            let printed = Event::Effect(Effect::Printed { node: SERVERS_MAX + 1, line: entry });
+            return [events(node, "arrive", sync_count), vec![printed]].concat();
+        }
+        _ if let Some(fact) = step.strip_prefix("@raft ") => {
+            return vec![Event::Effect(Effect::Note {
+                node,
+                kind: raftbox_observe::facts::NOTE,
+                body: fact.as_bytes(),
+            })];
+        }
         "trap" => return vec![Event::Effect(Effect::Trapped { node })],
         "exit" | "done" => return vec![Event::Effect(Effect::Exited { node, code: (step == "exit").into() })],
         _ => {
@@ -189,14 +212,154 @@ fn other_exits_of_servers_are_counted() {
     check(
         PROGRAMS,
         &[
-            ("done", "early exit of a server without an error"),
             ("sigterm; exit", "exit with an error after SIGTERM"),
             ("sigterm; done", "held"),
             ("sigterm; cannot stop: runtime error: index out of range [1]; exit", "violated"),
         ],
     );
-    let restarting = Programs::default().with_starts(Starts::new(BTreeMap::new(), vec![1], None));
-    assert_eq!(result(&run(restarting, "exit; boot"), PROGRAMS), "exit of a server with `restart`");
+}
+
+/// Returns the checkers for two servers, of which those in `restarted` have the key `restart`. S1 expects two exits.
+fn supervised(restarted: &[NodeId]) -> Programs {
+    let expected = BTreeMap::from([(1, vec![ExpectedExit::Code(75), ExpectedExit::Line("lease".into())])]);
+    let rules = ExitRules { expected, has_clients: true, has_random_faults: false };
+    Programs::new(vec![0; 2], Logs::new(2, Vec::new()), Some(60_000_000..70_000_000))
+        .with_starts(Starts::new(BTreeMap::new(), restarted.into(), None))
+        .with_exits(rules, None, Latencies { packet: 1_000, sync: 1_000 })
+}
+
+/// Returns the result of `programs-end-well`. A run without a result has none, whatever was excused in it.
+fn exit_result(programs: &Programs) -> String {
+    let has_no_result = programs.exit_rulings().iter().all(|ruling| matches!(ruling.status, Status::Unknown(_)));
+    if has_no_result { "unknown".into() } else { result(programs, PROGRAMS) }
+}
+
+#[test]
+fn a_restarted_server_may_exit_only_while_it_starts_or_near_a_fault() {
+    const START: &str = "exit while the cluster starts";
+    const FAULT: &str = "exit during or just after a fault";
+    for (script, expected) in [
+        ("exit; boot; exit; boot; wait", START),
+        ("S2 leads; wait; exit; boot; success", START),
+        ("leads; exit; boot; wait", "violated"),
+        ("success; exit; boot; wait", "violated"),
+        ("S2 leads; applied 1 a; exit; boot; wait", START),
+        ("leads; done; boot; wait", "unknown"),
+        // The server never runs, or nothing shows that it was still starting.
+        ("exit; boot", "unknown"),
+        ("cut; exit; boot; exit", "unknown"),
+        ("wait; exit; boot; wait", "unknown"),
+        // Each kind of fault, while it lasts, just after it, and later.
+        ("leads; cut; wait; exit", FAULT),
+        ("leads; cut; wait; heal; done", FAULT),
+        ("leads; cut; heal; wait; exit", "violated"),
+        ("leads; S2 crash; wait; exit", FAULT),
+        ("leads; S2 crash; S2 boot; wait; exit", "violated"),
+        ("leads; send; wait; exit", FAULT),
+        ("leads; send; wait; arrive; exit", FAULT),
+        ("leads; send; arrive; exit", "violated"),
+        ("leads; begin sync; wait; end sync; exit", FAULT),
+        ("leads; sync; exit", "violated"),
+        ("leads; cut; panic: no; exit", "violated"),
+        // The election after a fault counts, however long it takes.
+        ("success; S2 leads; S2 crash; S2 boot; wait; exit", FAULT),
+        ("success; S2 leads; S2 crash; S2 boot; wait; leads; wait; exit", "violated"),
+        // A slow first election makes the period longer.
+        ("wait; wait; leads; cut; heal; wait; exit", FAULT),
+        // One exit does not excuse the next one.
+        ("leads; cut; heal; exit; wait; boot; leads; wait; exit", "violated"),
+    ] {
+        assert_eq!(exit_result(&run(supervised(&[1]), script)), expected, "{script}");
+    }
+}
+
+#[test]
+fn a_server_that_quits_leaves_no_result_unless_it_was_removed_or_its_exit_is_listed() {
+    let members = "@raft g 1 start term=0 index=0 log-term=0; S2 @raft g 2 start term=0 index=0 log-term=0; \
+        S2 @raft g 2 members voters=1,2; S2 @raft g 2 leader term=1";
+    for (script, expected) in [
+        ("usage: store serve; done", "unknown"),
+        ("cut; done", "unknown"),
+        ("lost the lease; exit", "exit that `exits` lists"),
+        ("lost the lease; lost the log; exit", "violated"),
+        ("S2 lost the lease; S2 exit", "violated"),
+        ("panic: lost the lease; exit", "violated"),
+        (&format!("{members}; done"), "unknown"),
+        (&format!("{members}; @raft g 1 members voters=2; done"), "unknown"),
+        (&format!("{members}; S2 @raft g 2 members voters=2; done"), "exit of a removed member"),
+    ] {
+        assert_eq!(exit_result(&run(supervised(&[]), script)), expected, "{script}");
+    }
+    assert_eq!(exit_result(&run(supervised(&[]).with_excuses(false), "done")), "violated");
+}
+
+#[test]
+fn a_disk_error_stops_excusing_a_server_that_goes_on_without_a_sync() {
+    check(
+        PROGRAMS,
+        &[
+            ("failed write; wait; write; wait; panic: no; exit", "violated"),
+            ("failed write; wait; write other; wait; panic: no; exit", "violated"),
+            ("failed read; wait; success; wait; panic: no; exit", "violated"),
+            ("failed read; wait; applied 1 a; wait; exit", "violated"),
+            // The server has only closed its files, at once or at the end of a long shutdown.
+            ("failed read; write; sync; wait; wait; exit", "exit after a failed read"),
+            ("failed read; write; wait; write; sync; exit", "exit after a failed read"),
+            ("failed read; wait; S2 success; wait; exit", "exit after a failed read"),
+            // A new error has its own excuse, and does not revive the old one.
+            ("failed read; wait; write; wait; eio; exit", "exit after a failed sync"),
+            ("failed read; wait; write; wait; eio; write; sync; exit", "violated"),
+        ],
+    );
+    check(
+        MEMBER_CATCHES_UP,
+        &[
+            ("applied 1 a; full; wait; write; wait; S2 applied 3 c", "lag after a failed write"),
+            ("full; wait; applied 1 a; wait; S2 applied 3 c", "violated"),
+        ],
+    );
+}
+
+#[test]
+fn a_run_of_an_old_release_keeps_its_excuses() {
+    for (restarted, script, expected) in [
+        (&[1][..], "leads; exit; boot", "exit of a server with `restart`"),
+        (&[], "done", "early exit of a server without an error"),
+        (&[], "failed read; wait; write; wait; exit", "exit after a failed read"),
+    ] {
+        assert_eq!(exit_result(&run(supervised(restarted).with_excuses_of_0_1_7(true), script)), expected, "{script}");
+    }
+}
+
+#[test]
+fn a_server_cannot_switch_the_rules_of_raft_off() {
+    let start = |group, id, term| format!("@raft {group} {id} start term={term} index=0 log-term=0");
+    let first = start("?1", 1, 2);
+    let forced = "@raft ?1 1 start term=2 index=3 log-term=2 committed-change=true";
+    let two_groups = format!("{first}; {}; @raft ?1 1 leader term=2", start("?2", 1, 0));
+
+    // Each row has a script, the start of the reason for no result, and whether `rescue = true` allows the step.
+    for (script, expected, can_be_allowed) in [
+        (format!("{first}; boot; {first}"), "", true),
+        (format!("{first}; @raft ? 1 override call=Recover caller=a.go:4"), "S1 calls Recover at a.go:4.", true),
+        (format!("{first}; @raft ? 1 override"), "S1 prints `@raft ? 1 override`", true),
+        (format!("{first}; @raft ?1 1 override cause=ids"), "S1 prints", true),
+        (format!("{first} tap=a; @raft ?1 1 override cause=ids"), "", true),
+        (format!("{first}; boot; {forced}"), "S1 restarts with members", true),
+        (format!("{first}; {}", start("?2", 1, 0)), "S1 starts the node 1 again", true),
+        (format!("S2 {first}; {first}; S2 @raft ?1 1 leader term=2"), "S1 starts the node 1, which runs on S2", false),
+        (two_groups, "", true),
+    ] {
+        let reason = |programs: Programs| {
+            let rulings = run(programs.with_servers(Vec::new(), false), &script).rulings(None);
+            let ruling = rulings.iter().find(|ruling| ruling.property == facts::NAME);
+            ruling.and_then(crate::Ruling::inconclusive).unwrap_or_default()
+        };
+        let refused = reason(supervised(&[]).with_rescuers(vec![2]));
+        assert!(refused.starts_with(expected) && refused.is_empty() == expected.is_empty(), "{script}: {refused}");
+        assert_eq!(reason(supervised(&[]).with_rescuers(vec![1])).is_empty(), can_be_allowed, "{script}");
+        assert_eq!(reason(supervised(&[]).with_excuses_of_0_1_7(true)), "", "{script}");
+    }
 }
 
 #[test]

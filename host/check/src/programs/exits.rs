@@ -1,22 +1,28 @@
 //! Judges how programs end: the property `programs-end-well`.
 //!
-//! A program fails if it exits with another code than 0, or if the host has to stop it. So does a server that exits
-//! while clients still run. `Programs` passes each event and each ordinary line to [`Exits`], which asks at each end:
+//! A program fails if it exits with another code than 0, or if the host has to stop it. `Programs` passes each event
+//! and each ordinary line to [`Exits`], which asks at each end:
 //!
 //! 1. Was the end expected, for example after a signal or after the server's removal? Then it is no failure.
 //! 2. Has it an *excuse*? Then the result lists it, but the run does not fail. Only a deliberate end can have one, for
-//!    example after a disk fault or a signal, or with the key `restart`. A *defect*, such as a nil pointer, has none.
-//! 3. Otherwise it is a violation (a `Breach`), whose message quotes the reason from the program's output.
+//!    example after a disk fault or a signal. A server with the key `restart` may also exit while the cluster starts,
+//!    and during a fault. A *defect*, such as a nil pointer, has no excuse.
+//! 3. Has a server exited with code 0? That proves no bug, but the run has lacked that server, and has no result.
+//! 4. Otherwise it is a violation (a `Breach`), whose message quotes the reason from the program's output.
 //!
 //! A *panic* here includes any other fatal error that a runtime or the host reports in that output.
 
 use super::disks::Disks;
+use super::expected_exits::{Doubt, Doubts, ExitRules};
+use super::fault_periods::FaultPeriods;
 use super::members::Members;
+use super::startup::Startup;
 use super::{PROGRAMS, Starts};
 use crate::excuse::{ExcuseReason, Excuses};
+use crate::facts::RaftFacts;
 use crate::{Breach, BreachKind, Caveat, Ruling, Status, reasons};
 use raftbox_event::{
-    Effect, Endpoint, Event, Input, Micros, NodeId, SERVERS_MAX, Signal, is_client, is_server, printable,
+    Effect, Endpoint, Event, Input, Micros, NodeId, Operation, SERVERS_MAX, Signal, is_client, is_server, printable,
 };
 use raftbox_observe::host_line::HostLine;
 use raftbox_observe::roster::Roster;
@@ -52,6 +58,36 @@ impl fmt::Display for Ending {
             Self::Timeout => f.write_str("has not ended in time"),
         }
     }
+}
+
+/// The judgement of an end that was not expected.
+enum Judgement {
+    Excused(ExcuseReason),
+    /// A server has exited with code 0, and without an excuse.
+    Quits,
+    /// A server with the key `restart` has exited with an error, at a time at which nothing explains that.
+    Unexplained,
+    Fails,
+}
+
+impl Judgement {
+    /// Returns the judgement of release 0.1.7 on an orderly exit of a server.
+    fn of_0_1_7(restarts: bool, exits_with_zero: bool) -> Self {
+        match (restarts, exits_with_zero) {
+            (true, _) => Self::Excused(ExcuseReason::Restart),
+            (false, true) => Self::Excused(ExcuseReason::EarlyExit),
+            (false, false) => Self::Fails,
+        }
+    }
+}
+
+/// The parts of a run that can explain an end.
+pub(super) struct Run<'a> {
+    pub(super) disks: &'a Disks,
+    pub(super) members: &'a Members,
+    pub(super) startup: &'a Startup,
+    pub(super) faults: Option<&'a FaultPeriods>,
+    pub(super) facts: &'a RaftFacts,
 }
 
 /// Returns the failure of a whole program. `message` follows its name, as in "S1 never starts".
@@ -127,6 +163,12 @@ impl ProcessState {
         }
     }
 
+    /// Returns the line that best explains the end: the reason of a panic, an error, or else the very last one.
+    fn last_line(&self) -> Option<String> {
+        let reason = reasons::crash_reason(&self.output).or_else(|| self.error_line.clone());
+        reason.or_else(|| reasons::last_line(&self.output))
+    }
+
     /// Describes the end with its reason, if the output has one.
     fn explain_end(&self, now: EventRef, ending: Ending) -> Option<String> {
         if let Some(reason) = reasons::crash_reason(&self.output) {
@@ -150,9 +192,13 @@ pub(super) struct Exits {
     /// By machine. The servers have the numbers up to `SERVERS_MAX`, and the clients the higher ones.
     processes: BTreeMap<NodeId, ProcessState>,
     /// Knows the programs that start late or restart, and the *setup*, which prepares the cluster for the clients.
-    starts: Starts,
+    pub(super) starts: Starts,
+    pub(super) rules: ExitRules,
     /// The failures, in order.
     pub(super) failures: Vec<Breach>,
+    doubts: Doubts,
+    /// Describes the exit that leaves the run without a result, when the run is over.
+    remaining_doubt: Option<String>,
     is_run_over: bool,
 }
 
@@ -162,14 +208,7 @@ impl Exits {
     }
 
     /// Processes an event of the machine `node`.
-    pub(super) fn observe(
-        &mut self,
-        observed: &Observed<'_>,
-        node: NodeId,
-        disks: &Disks,
-        members: &Members,
-        excuses: &mut Excuses,
-    ) {
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, node: NodeId, run: &Run<'_>, excuses: &mut Excuses) {
         match observed.event {
             Event::Cause(cause) => match cause.input() {
                 Input::Signal { signal: Signal::Terminate, .. } => {
@@ -180,14 +219,15 @@ impl Exits {
                     self.processes.insert(node, ProcessState::default());
                     self.starts.record_boot(node);
                 }
+                Input::Operate { operation: Operation::Installs { .. }, .. } => self.doubts.replace_server(node),
                 _ => {}
             },
             Event::Effect(Effect::Exited { code, .. }) => {
                 self.starts.record_exit(node, observed.at);
-                self.judge_end(observed.moment(), node, Ending::Code(*code), disks, members, excuses);
+                self.judge_end(observed.moment(), node, Ending::Code(*code), run, excuses);
             }
             Event::Effect(Effect::Trapped { .. }) => {
-                self.judge_end(observed.moment(), node, Ending::Trap, disks, members, excuses);
+                self.judge_end(observed.moment(), node, Ending::Trap, run, excuses);
             }
             Event::Effect(_) => {}
         }
@@ -232,40 +272,56 @@ impl Exits {
         process.last_line_at = now.at;
     }
 
-    /// Decides whether the end of a process is expected, excused or a failure.
-    fn judge_end(
-        &mut self,
-        now: EventRef,
-        node: NodeId,
-        ending: Ending,
-        disks: &Disks,
-        members: &Members,
-        excuses: &mut Excuses,
-    ) {
+    /// Decides whether the end of a process is expected, excused, doubtful or a failure.
+    fn judge_end(&mut self, now: EventRef, node: NodeId, ending: Ending, run: &Run<'_>, excuses: &mut Excuses) {
         self.process_mut(node).has_ended = true;
-        if self.is_expected(node, ending) {
-            return;
-        }
+        let process = &self.processes[&node];
 
         // A server that is removed from the cluster may exit with any code.
-        let is_orderly = ending != Ending::Trap && !self.processes[&node].is_panicking;
-        if is_orderly && members.roster.server(node).may_be_removed() {
+        let is_orderly = ending != Ending::Trap && !process.is_panicking;
+        let is_removed = is_server(node) && run.members.roster.server(node).may_be_removed();
+        if is_orderly && is_removed {
             return;
         }
 
-        let reason = self.excuse_reason(node, ending, disks, members);
-        let failures = self.failures_with_caveats(now, node, ending, disks);
-        let is_excused = excuses.grant(PROGRAMS, node, now.number(), reason);
-        if !is_excused {
-            self.failures.extend(failures);
-        } else if reason == Some(ExcuseReason::Restart) {
-            // These exits count after all if the server does not stay up.
-            self.starts.add_exits(node, failures);
+        let failures = self.failures_with_caveats(now, node, ending, run.disks);
+        if self.is_expected(node, ending, excuses) {
+            let is_job = is_server(node) && !self.rules.has_clients && process.signal_exit_code.is_none();
+            if is_job && !excuses.need_no_evidence && !self.is_listed(node, ending) && !run.facts.shows_removal(node) {
+                self.doubts.add(Doubt::Finishes, node, &failures[0]);
+            }
+            return;
+        }
+
+        match self.classify_end(now.at, node, ending, run, excuses) {
+            Judgement::Excused(reason) if excuses.grant_exit(node, now.number(), reason, process.last_line()) => {
+                self.demand_recovery(node, reason, failures, run.startup);
+            }
+            Judgement::Quits if !excuses.are_off => {
+                self.doubts.add(Doubt::Quits, node, &failures[0]);
+                self.starts.add_exits(node, failures);
+            }
+            Judgement::Unexplained => {
+                self.failures.extend(failures.into_iter().map(|failure| failure.caveat(Some(Caveat::NoFault))));
+            }
+            _ => self.failures.extend(failures),
         }
     }
 
+    /// Notes what a server must still show after an excused exit, because it is restarted.
+    fn demand_recovery(&mut self, node: NodeId, reason: ExcuseReason, failures: Vec<Breach>, startup: &Startup) {
+        match reason {
+            ExcuseReason::Start if startup.has_run(node) => self.doubts.add(Doubt::MustJoin, node, &failures[0]),
+            ExcuseReason::Start | ExcuseReason::Fault => self.doubts.add(Doubt::MustRun, node, &failures[0]),
+            ExcuseReason::Listed | ExcuseReason::Restart => {}
+            _ => return,
+        }
+        // These exits count after all if the server does not stay up.
+        self.starts.add_exits(node, failures);
+    }
+
     /// Whether a program has obeyed a signal, or has ended without an error when nothing needs it.
-    fn is_expected(&self, node: NodeId, ending: Ending) -> bool {
+    fn is_expected(&self, node: NodeId, ending: Ending, excuses: &Excuses) -> bool {
         let process = &self.processes[&node];
 
         // A client with a failed test has failed even with exit code 0, because `TestMain` can drop the result.
@@ -276,43 +332,74 @@ impl Exits {
             return ending == Ending::Code(0) || ending == Ending::Code(code);
         }
 
-        let is_needed = is_server(node) && (self.starts.restarts(node) || self.running_clients().next().is_some());
-        ending == Ending::Code(0) && !is_needed
+        // Clients need the servers even before they start. Without clients, the faults need something to hit.
+        let is_needed_later =
+            if self.rules.has_clients { !self.have_clients_started() } else { self.rules.has_random_faults };
+        let is_needed = self.starts.restarts(node)
+            || self.running_clients().next().is_some()
+            || (is_needed_later && !excuses.need_no_evidence);
+        ending == Ending::Code(0) && !(is_server(node) && is_needed)
     }
 
-    /// Returns the excuse for an unexpected end, if there is one.
-    fn excuse_reason(&self, node: NodeId, ending: Ending, disks: &Disks, members: &Members) -> Option<ExcuseReason> {
+    /// Whether the key `exits` of a server lists the end of its process.
+    fn is_listed(&self, node: NodeId, ending: Ending) -> bool {
+        let (Ending::Code(code), Some(expected)) = (ending, self.rules.expected.get(&node)) else { return false };
+        let last_line = self.processes[&node].last_line();
+        expected.iter().any(|exit| exit.matches(code, last_line.as_deref()))
+    }
+
+    /// Looks for the excuse of an unexpected end.
+    fn classify_end(&self, now: Micros, node: NodeId, ending: Ending, run: &Run<'_>, excuses: &Excuses) -> Judgement {
         let process = &self.processes[&node];
         let exits_with_zero = ending == Ending::Code(0);
+        let roster = &run.members.roster;
 
         // A panic can end in a trap. Any other trap is an endless loop or a forbidden instruction.
         let is_stopped = ending == Ending::Trap && !process.is_panicking;
         if is_client(node) || is_stopped || process.shows_defect() {
-            return None;
+            return Judgement::Fails;
         }
 
         // Only a disk fault excuses a panic.
-        if let Some(trouble) = disks.fault_excusing_exit(node) {
-            return Some(ExcuseReason::Exit(trouble));
+        if let Some(trouble) = run.disks.fault_excusing_exit(node) {
+            return Judgement::Excused(ExcuseReason::Exit(trouble));
         }
         if process.is_panicking && !exits_with_zero {
-            return None;
+            return Judgement::Fails;
         }
 
         if process.signal_exit_code.is_some() {
-            return Some(ExcuseReason::Signal);
+            return Judgement::Excused(ExcuseReason::Signal);
+        }
+        if self.is_listed(node, ending) {
+            return Judgement::Excused(ExcuseReason::Listed);
         }
 
         // A member that exits with code 0 believes that it was removed. If only raftbox's operator changes the members,
         // that is known to be wrong. Otherwise one of the user's programs can have removed it.
-        if exits_with_zero && members.operating.changes_members && members.roster.server(node).is_member() {
-            None
-        } else if self.starts.restarts(node) {
-            Some(ExcuseReason::Restart)
+        let knows_members = run.members.operating.changes_members;
+        if exits_with_zero && knows_members && roster.server(node).is_member() {
+            return Judgement::Fails;
+        }
+
+        let restarts = self.starts.restarts(node);
+        if excuses.need_no_evidence {
+            return Judgement::of_0_1_7(restarts, exits_with_zero);
+        }
+
+        let follows_fault = |faults: &FaultPeriods| faults.explains_exit(node, now, run.startup.election(), roster);
+        if !knows_members && run.facts.shows_removal(node) {
+            Judgement::Excused(ExcuseReason::Removed)
+        } else if restarts && run.faults.is_some_and(follows_fault) {
+            Judgement::Excused(ExcuseReason::Fault)
+        } else if restarts && !run.startup.has_joined(node) {
+            Judgement::Excused(ExcuseReason::Start)
         } else if exits_with_zero {
-            Some(ExcuseReason::EarlyExit)
+            Judgement::Quits
+        } else if restarts {
+            Judgement::Unexplained
         } else {
-            None
+            Judgement::Fails
         }
     }
 
@@ -332,7 +419,7 @@ impl Exits {
         &mut self,
         now: EventRef,
         settle_window: Option<&Range<Micros>>,
-        disks: &Disks,
+        run: &Run<'_>,
         has_roles: bool,
     ) {
         self.is_run_over = true;
@@ -343,7 +430,7 @@ impl Exits {
             client.has_ended = true;
             // The last line does not explain a timeout. With the time 0, that line counts as too old to be quoted.
             client.last_line_at = 0;
-            self.failures.extend(self.failures_with_caveats(now, node, Ending::Timeout, disks));
+            self.failures.extend(self.failures_with_caveats(now, node, Ending::Timeout, run.disks));
         }
         self.failures.extend(self.starts.take_crash_loops(settle_window, now.at));
 
@@ -351,6 +438,13 @@ impl Exits {
         if self.failures.is_empty() {
             self.failures.extend(self.starts.missed_start(now, has_roles));
         }
+
+        let is_raft_running = has_roles && (1..=SERVERS_MAX).any(|node| self.is_running(node));
+        self.remaining_doubt = self.doubts.remaining(run.startup, &run.members.roster, &self.failures, is_raft_running);
+    }
+
+    fn have_clients_started(&self) -> bool {
+        self.processes.range(SERVERS_MAX + 1..).any(|(node, _)| !self.starts.is_setup(*node))
     }
 
     fn running_clients(&self) -> impl Iterator<Item = NodeId> {
@@ -381,12 +475,16 @@ impl Exits {
     /// Returns a ruling for each different failure of each program, in order. Without a failure it returns one.
     pub(super) fn rulings(&self) -> Vec<Ruling> {
         if self.failures.is_empty() {
-            let status = self.starts.inconclusive_reason().map_or(Status::Held, Status::Unknown);
+            let reason = self.remaining_doubt.clone().or_else(|| self.starts.inconclusive_reason());
+            let status = reason.map_or(Status::Held, Status::Unknown);
             return vec![Ruling::new(PROGRAMS, status).after_examining(self.processes.len())];
         }
 
         let mut messages = BTreeSet::new();
         let distinct_failures = self.failures.iter().filter(|breach| messages.insert(breach.to_string()));
-        distinct_failures.map(|breach| Ruling::new(PROGRAMS, breach.clone().into())).collect()
+        // The file can accept the failures as known, so they must not hide a doubt.
+        let statuses =
+            distinct_failures.cloned().map(Status::from).chain(self.remaining_doubt.clone().map(Status::Unknown));
+        statuses.map(|status| Ruling::new(PROGRAMS, status)).collect()
     }
 }

@@ -58,6 +58,12 @@ impl Programs {
             parts.push(UnjudgedPart { name: "old entries", count, why });
         }
 
+        // Another seed can judge the same rules, so a search would not list them as off.
+        if let Some(rescue) = self.judged_facts().rescues.iter().find(|rescue| self.rescuers.contains(&rescue.machine))
+        {
+            parts.push(UnjudgedPart { name: "most rules of Raft after a rescue", count: 1, why: rescue.to_string() });
+        }
+
         if !self.unsupported_calls.names.is_empty() {
             let why = format!("raftbox does not support {}", names(&self.unsupported_calls.names));
             parts.push(UnjudgedPart { name: "system calls", count: self.unsupported_calls.names.len() as u64, why });

@@ -38,7 +38,7 @@ impl OwnAssertions {
             };
             assertion.count(&mut self.counts);
             let Some(problem) = assertion.violation() else { continue };
-            let excuse_reason = disks.excusing_fault(node).map(ExcuseReason::Assertion);
+            let excuse_reason = disks.fault_excusing_assertion(node).map(ExcuseReason::Assertion);
             let is_excused = excuses.grant(OWN_PROPERTIES, node, now.number(), excuse_reason);
             if !is_excused && self.first_breach.is_none() {
                 let breach = Breach::new(OWN_PROPERTIES, now, format!("{program} {problem}"))

@@ -9,7 +9,7 @@
 
 use super::{JudgedHistory, LIVENESS, LOG_RULES, MEMBER_CATCHES_UP, PROGRAMS, Programs};
 use crate::excuse::{ExcuseReason, Excuses};
-use crate::facts::JudgedFacts;
+use crate::facts::{self, JudgedFacts, Rescue, RescueKind};
 use crate::{Breach, Caveat, Excuse, Missing, Ruling, Status, add_ruling};
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use raftbox_observe::members::NodeSet;
@@ -62,6 +62,7 @@ impl Programs {
         }
         rulings.extend(self.resources.ruling());
         rulings.extend(self.log_rules_ruling());
+        rulings.extend(self.rescue_ruling());
         rulings.extend(history.map(|history| history.ruling.clone()));
 
         // A lock that the client has left to a forgotten owner blocks all its later operations.
@@ -108,6 +109,26 @@ impl Programs {
         }
         let missing = Missing::Any(format!("line that matches {}", keys.join(" or ")));
         Some(Ruling::new(LOG_RULES, Status::Unobserved(missing)))
+    }
+
+    /// Returns a ruling only if a server has switched rules of Raft off, and its file does not allow that.
+    fn rescue_ruling(&self) -> Option<Ruling> {
+        if self.excuses.need_no_evidence {
+            return None;
+        }
+        let is_mistake = |rescue: &Rescue| matches!(rescue.kind, RescueKind::SharesId { .. });
+        let mut rescues = self.judged_facts().rescues.iter();
+        let rescue = rescues.find(|rescue| is_mistake(rescue) || !self.rescuers.contains(&rescue.machine))?;
+
+        let reason = if is_mistake(rescue) {
+            format!("{rescue}, so most rules of Raft are off; give each server its own ID, or another `group`")
+        } else {
+            format!(
+                "{rescue}. This rescue can lose committed entries, and switches most rules of Raft off; \
+                 if you intend it, set `rescue = true` in [program]"
+            )
+        };
+        Some(Ruling::new(facts::NAME, Status::Unknown(reason)))
     }
 
     pub(super) fn judged_facts(&self) -> &JudgedFacts {

@@ -67,9 +67,15 @@ impl Starts {
         self.exits.contains_key(&node)
     }
 
-    /// Records exits of a server with the key `restart`. They count as failures only if it does not stay up.
+    pub(super) fn restarts_any(&self) -> bool {
+        !self.exits.is_empty()
+    }
+
+    /// Records exits of a server, if it has the key `restart`. They count as failures only if it does not stay up.
     pub(super) fn add_exits(&mut self, node: NodeId, exits: Vec<Breach>) {
-        self.exits.entry(node).or_default().extend(exits);
+        if let Some(earlier) = self.exits.get_mut(&node) {
+            earlier.extend(exits);
+        }
     }
 
     /// Returns the reason why the run has tested nothing, if the setup took the whole fault window.

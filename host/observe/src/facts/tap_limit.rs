@@ -58,7 +58,10 @@ mod tests {
             let text = format!("?1 2 override cause={cause}");
             let is_limit = cause != "user";
             assert_eq!(TapLimit::in_fact(&text).is_some(), is_limit, "{text}");
-            assert_eq!(RaftFact::read(&text).unwrap().change, Change::Override { is_for_id: is_limit });
+            assert_eq!(
+                RaftFact::read(&text).unwrap().change,
+                Change::Override { is_for_id: is_limit, call: None, caller: None }
+            );
         }
     }
 }

@@ -57,7 +57,8 @@ impl CauseKey {
 
 /// Returns a description without its numbers and nodes. `S1, S2 and S4` and `S3` have the same shape. A position in a
 /// source file, such as `queue_test.go:51:`, stays, and so does an exit code.
-fn shape(what: &str) -> String {
+#[must_use]
+pub fn shape(what: &str) -> String {
     let mut words: Vec<String> = Vec::new();
     for word in what.split_whitespace() {
         let is_exit_code = matches!(words.as_slice(), [.., exit, code] if exit == "exit" && code == "code");

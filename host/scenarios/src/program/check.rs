@@ -171,6 +171,7 @@ impl Program {
         self.check_values()?;
         self.check_log_rules()?;
         self.check_start(table.is_server(), scenario)?;
+        self.check_exits()?;
         self.check_client(table, scenario)
     }
 
@@ -228,6 +229,8 @@ impl Program {
                 ("version", self.version.is_some()),
                 ("tap", self.tap.is_some()),
                 ("syncs", self.syncs.is_some()),
+                ("exits", !self.exits.is_empty()),
+                ("rescue", self.rescue),
             ];
             refuse_keys_of("a server", &keys)?;
         }

@@ -17,7 +17,7 @@ use crate::limits::Limits;
 use crate::plan::Plan;
 use crate::step::{Act, Name};
 use crate::{FaultKind, FaultTrait, Protocol, Scenario, Workload};
-use raftbox_check::programs::{Clients, OperatorSettings, Programs, Starts};
+use raftbox_check::programs::{Clients, ExitRules, Latencies, OperatorSettings, Programs, Starts};
 use raftbox_event::{Endpoint, Lever, NodeId};
 use raftbox_observe::facts::RaftNodes;
 use raftbox_observe::logs::progress::{self, Progress};
@@ -48,6 +48,9 @@ impl Plan {
 
         Programs::new(scenario.group_numbers(), scenario.logs(), recovery_window)
             .with_starts(scenario.start_checks())
+            .with_exits(scenario.exit_rules(), scenario.election.map(|election| election.0), scenario.latencies())
+            .with_rescuers(scenario.servers_that_may_rescue())
+            .with_excuses_of_0_1_7(scenario.has_rules_of_0_1_7)
             .with_servers(scenario.servers_that_need_not_sync(), has_other_servers)
             .with_raft_nodes(scenario.raft_nodes())
             .with_clients(scenario.client_checks())
@@ -157,6 +160,29 @@ impl Scenario {
     fn servers_that_need_not_sync(&self) -> Vec<NodeId> {
         let need_not_sync = |node: &NodeId| self.possible_programs(*node).any(|program| program.syncs == Some(false));
         (1..=self.nodes).filter(need_not_sync).collect()
+    }
+
+    /// Returns the servers of which a program has `rescue = true`.
+    fn servers_that_may_rescue(&self) -> Vec<NodeId> {
+        (1..=self.nodes).filter(|node| self.possible_programs(*node).any(|program| program.rescue)).collect()
+    }
+
+    fn exit_rules(&self) -> ExitRules {
+        ExitRules {
+            expected: (1..=self.nodes).map(|node| (node, self.expected_exits(node))).collect(),
+            has_clients: self.client_programs() > 0,
+            has_random_faults: FaultKind::ALL.iter().any(|kind| self.faults.has(*kind) && !self.faults.is_off(*kind)),
+        }
+    }
+
+    /// Returns the longest times of a packet and of a sync without a fault. Each can wait for the one before it, so
+    /// it may take twice the latency.
+    fn latencies(&self) -> Latencies {
+        let network = &self.network;
+        let link = network.link.iter().map(|link| link.latency.high.0).fold(network.latency.high.0, u64::max);
+        let reordering = if network.reorder.is_never() { 0 } else { network.reorder_delay.high.0 };
+        let sync = (1..=self.nodes).map(|node| self.disk.of(node).0.high.0).max().unwrap_or_default();
+        Latencies { packet: 2 * link + reordering, sync: 2 * sync }
     }
 
     /// Describes the operator, which sends the requests that change the members, to the checkers.

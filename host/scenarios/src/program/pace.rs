@@ -186,7 +186,7 @@ impl Scenario {
         merge_tables(&mut profile, &changes);
         merge_tables(&mut profile, &parse(&unscaled));
         let (scenario, _seed) = Self::read_over(&[(CHAOS, &profile.to_string())], file, text, variant, Some(CHAOS))?;
-        Ok(scenario)
+        Ok(Self { election: Some(Span(election)), ..scenario })
     }
 }
 

@@ -4,14 +4,16 @@
 //! [program]
 //! start = "S1 has printed ready"   # the first start waits for a fact, or for a time such as "2s"
 //! restart = "1s"                   # after an exit, it starts again this much later
+//! exits = [75, "lost the lease"]   # the exits that need no other excuse
 //! ```
 
 use super::Program;
-use crate::Scenario;
 use crate::fact::Quantity;
 use crate::mistake::{Checked, wrong_key};
 use crate::spelled::{Spelled, Value};
 use crate::step::When;
+use crate::{Scenario, Setting};
+use raftbox_check::programs::ExpectedExit;
 use raftbox_event::NodeId;
 use raftbox_event::units::Span;
 
@@ -74,6 +76,25 @@ impl Program {
             _ => Ok(()),
         }
     }
+
+    pub(super) fn check_exits(&self) -> Checked {
+        match self.exits.iter().find(|entry| expected_exit(entry).is_none()) {
+            Some(entry) => {
+                let expected = "an exit code up to 255, or a part of the last line";
+                wrong_key("exits", format!("exits has \"{entry}\"; expected {expected}"))
+            }
+            None => Ok(()),
+        }
+    }
+}
+
+/// Reads an entry of `exits`. A blank text is refused, because it would match nearly each line.
+fn expected_exit(entry: &Setting) -> Option<ExpectedExit> {
+    match entry {
+        Setting::Number(code) => u8::try_from(*code).ok().map(ExpectedExit::Code),
+        Setting::Text(text) if !text.trim().is_empty() => Some(ExpectedExit::Line(text.clone())),
+        _ => None,
+    }
 }
 
 impl Scenario {
@@ -82,6 +103,11 @@ impl Scenario {
     pub fn start_of(&self, node: NodeId) -> Option<When> {
         let first_program = self.possible_programs(node).next()?;
         Some(first_program.start.as_ref()?.value().clone())
+    }
+
+    /// Returns the exits that any program of a server expects.
+    pub(super) fn expected_exits(&self, node: NodeId) -> Vec<ExpectedExit> {
+        self.possible_programs(node).flat_map(|program| &program.exits).filter_map(expected_exit).collect()
     }
 
     /// Returns the time after which a server starts again if it exits.
@@ -145,6 +171,10 @@ mod tests {
             ("a leader is known", "S3 has printed x", "4:1", "S3"),
             ("'1s'", "true", "5:11", "such as restart = \"1s\""),
             ("'1s'", "'0s'", "5:1", "at least 1ms"),
+            ("restart = '1s'", "exits = [256]", "5:1", "an exit code up to 255"),
+            ("restart = '1s'", "exits = [3, ' ']", "5:1", "a part of the last line"),
+            ("start = '2s'", "exits = [3]", "12:1", "only a server"),
+            ("start = '2s'", "rescue = true", "12:1", "only a server"),
             ("'2s'", "'1h'", "12:1", "less than for"),
             ("start = '2s'", "restart = '2s'", "12:1", "only a server"),
             ("start = '2s'", "protocol = 'http'", "12:1", "only [client]"),

@@ -85,6 +85,9 @@ pub(crate) fn add_brief_limits(screen: &mut Screen, scope: &Scope, is_pass: bool
     let excuses = Vec::from_iter(scope.items(Topic::Excused).map(|(excuse, _)| excuse));
     if is_pass && !excuses.is_empty() {
         screen.add(screen.marked('·', DOUBT, &format!("excused: {}", excuses.join("; "))));
+        for line in scope.last_lines() {
+            screen.add(screen.marked('·', DOUBT, &line));
+        }
     }
 
     for limit in scope.limits(&warnings) {

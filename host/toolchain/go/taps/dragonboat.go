@@ -5,6 +5,7 @@ package raft
 import (
 	"runtime"
 	"sort"
+	"strings"
 
 	pb "github.com/lni/dragonboat/v4/raftpb"
 )
@@ -78,5 +79,8 @@ func (r *raft) raftboxReceives(m *pb.Message) {
 // RaftboxImports reports tools.ImportSnapshot, which replaces the state of a stopped replica.
 func RaftboxImports(shardID, replicaID uint64) {
 	node := raftboxNode{prefix: raftboxNumber(shardID) + " " + raftboxID(replicaID) + " "}
-	node.fact("override").report()
+	// The frames are this function, ImportSnapshot, and its caller.
+	_, path, line, _ := runtime.Caller(2)
+	file := strings.ReplaceAll(path[strings.LastIndexByte(path, '/')+1:], " ", "%20")
+	node.fact("override").text("call", "ImportSnapshot").text("caller", file+":"+raftboxNumber(uint64(line))).report()
 }

@@ -2,6 +2,8 @@
 
 package raft
 
+import "runtime"
+
 type raftboxTap struct {
 	raftboxNode
 	// campaign is the term in which it asks for votes. The library's state is Candidate before that.
@@ -263,5 +265,18 @@ func (r *Raft) setCommitIndex(index uint64) {
 // raftboxRecovers reports RecoverCluster, which runs without a node. So it reports no start.
 func raftboxRecovers(id ServerID) {
 	n := raftboxNode{prefix: "? " + raftboxWord(string(id)) + " "}
-	n.fact("override").report()
+	n.fact("override").text("call", "RecoverCluster").text("caller", raftboxCaller(2)).report()
+}
+
+// raftboxRestoreCaller is the line of the last call of Restore. The node's own goroutine does the work of that call.
+var raftboxRestoreCaller = "?"
+
+// raftboxCaller returns the file and the line of a frame. With 0, that is the frame of its own caller.
+func raftboxCaller(skip int) string {
+	_, path, line, _ := runtime.Caller(skip + 1)
+	start := len(path)
+	for start > 0 && path[start-1] != '/' {
+		start--
+	}
+	return raftboxWord(path[start:]) + ":" + raftboxNumber(uint64(line))
 }

@@ -18,7 +18,9 @@
 //! A *walk* is a run of random large steps, such as "S2 wins an election". With the key `faults.core`, only a majority
 //! of the nodes is healed when the faults end.
 
+use raftbox_scenario::Scenario;
 use raftbox_scenario::compat::kept_releases::{RELEASES, Release};
+use raftbox_scenario::compat::stored;
 
 /// The start of the runs of clusters that release 0.1.1 saved. They are no run files, and have no events.
 pub const CLUSTER_MARK: &str = "{\"raftbox_cluster\":";
@@ -29,11 +31,22 @@ pub(crate) struct RunFileQuirks {
     pub(crate) has_identity_in_head: bool,
     /// The file ends with its events. It lacks the *guests*, the WebAssembly modules of its nodes.
     pub(crate) lacks_guests: bool,
+    /// A cluster of programs was judged by the rules of release 0.1.7, and its plan does not say so.
+    pub(crate) implies_rules_of_0_1_7: bool,
 }
 
 impl RunFileQuirks {
     pub(crate) fn from_format(format: u32) -> Self {
-        Self { has_identity_in_head: format == 1, lacks_guests: format == 1 }
+        Self { has_identity_in_head: format == 1, lacks_guests: format == 1, implies_rules_of_0_1_7: format <= 6 }
+    }
+}
+
+/// Notes in the plan of a cluster of programs that the rules of release 0.1.7 judge it. The plan keeps that note if it
+/// is shrunk, or saved in the current format.
+pub(crate) fn keep_rules_of_0_1_7(header: &mut stored::Header) {
+    let scenario = &mut header.plan.scenario;
+    if scenario.has_programs() {
+        *scenario = Scenario { has_rules_of_0_1_7: true, ..scenario.load() }.store();
     }
 }
 

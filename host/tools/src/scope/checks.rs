@@ -17,7 +17,7 @@ use raftbox_observe::client_line::etcd::WATCH_REQUEST;
 use raftbox_observe::logs::progress::APPLIED;
 use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::fact::{OfNode, Quantity};
-use raftbox_scenario::judgement::EXPECTATION;
+use raftbox_scenario::judgement::{EXPECTATION, shape};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::Step;
 use raftbox_scenario::swarm::mix;
@@ -74,6 +74,10 @@ impl Scope {
         scope.add_properties(&plan.scenario, rulings);
         for excuse in excuses {
             scope.add(Topic::Excused, &excuse.reason.to_string(), once_in_this_seed());
+            // Lines that differ only in their times and numbers are listed once.
+            if let Some(line) = &excuse.last_line {
+                scope.add(Topic::LastLine, &shape(line), Item::counted(1).because(printable(line)));
+            }
         }
         scope
     }

@@ -86,10 +86,19 @@ impl Scope {
             lines.push(outcome + &detail);
         }
         lines.extend(self.items(Topic::Excused).map(|(reason, item)| self.excuse_line(reason, item)));
+        lines.extend(self.last_lines());
         lines.extend(self.left_out_lines());
         lines.extend(self.unjudged_line());
         lines.extend(self.examined.unjudged_groups());
         lines
+    }
+
+    /// Returns a sentence for each different last line of the excused exits.
+    pub fn last_lines(&self) -> impl Iterator<Item = String> {
+        self.items(Topic::LastLine).map(|(_, Item { count, why: line, .. })| match count {
+            1 => format!("last line of an excused exit: {line}"),
+            _ => format!("last line of {count} excused exits: {line}"),
+        })
     }
 
     /// Describes the failures that do not count for one reason, and the way to make them count.

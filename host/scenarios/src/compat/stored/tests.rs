@@ -13,7 +13,7 @@ const CLUSTER: &str = r#"
     known = [{ property = "liveness", cause = "a", reason = "b" }]
     clock.date = "2027-3-01"
     disk = { names = "posix", size = "8MiB", memory = "1GiB", stale_cache = true, rot = ["*.wal"] }
-    program = { go = ".", start = "0.5s", restart = "1000ms", folders = ["/data"], tap = true, syncs = false, other = [{ go = ".", nodes = ["S2"], group = "b", start = "S1 has printed up" }, { go = ".", version = 2, upgrade = true }] }
+    program = { go = ".", start = "0.5s", restart = "1000ms", folders = ["/data"], tap = true, syncs = false, exits = [3, "bye"], rescue = true, other = [{ go = ".", nodes = ["S2"], group = "b", start = "S1 has printed up" }, { go = ".", version = 2, upgrade = true }] }
     learners = 1
     hosts = "node{node}"
     limits = { memory = "1GiB", tasks = 9 }

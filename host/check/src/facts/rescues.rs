@@ -1,0 +1,125 @@
+//! Finds the steps by which a program takes its own nodes out of the judge's sight, and the removal of a voter.
+//!
+//! A *rescue* replaces the state of a node against the rules of Raft, for example to recover from the loss of a
+//! majority. The rules that compare nodes cannot hold after it. They are also off if two nodes have one ID. The program
+//! under test must not decide that, so a cluster has no result unless its file has allowed it.
+
+use super::RaftFacts;
+use super::step::{FactStep, Life, lives};
+use raftbox_abi::note::Role;
+use raftbox_event::{EventNumber, NodeId, printable};
+use raftbox_observe::EventRef;
+use raftbox_observe::facts::{Change, RaftFact, ids, kind_of};
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// A step of a server after which most rules of Raft are off.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Rescue {
+    pub(crate) moment: EventRef,
+    pub(crate) machine: NodeId,
+    pub(crate) kind: RescueKind,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum RescueKind {
+    /// A tap reports the call of a function, with the file and the line of its caller.
+    Call { function: String, caller: Option<String> },
+    /// The server prints this fact `override`.
+    Announced(String),
+    /// A node restarts with a committed change of the members that no node has appended.
+    ForcedMembers,
+    /// A process starts the node with this ID again, in a lower term.
+    StartsOver(String),
+    /// The server has the ID of a node that runs on another machine. That is a mistake, which no key allows.
+    SharesId { id: String, other_machine: NodeId },
+}
+
+impl Rescue {
+    /// Returns the rescue of a fact `override`, which has this text.
+    pub(super) fn reported(moment: EventRef, machine: NodeId, fact: &RaftFact<'_>, text: &str) -> Self {
+        let kind = match fact.change {
+            Change::Override { call: Some(function), caller, .. } => {
+                RescueKind::Call { function: function.into(), caller: caller.map(str::to_owned) }
+            }
+            _ => RescueKind::Announced(text.into()),
+        };
+        Self { moment, machine, kind }
+    }
+}
+
+impl fmt::Display for Rescue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let action = match &self.kind {
+            RescueKind::Call { function, caller: Some(caller) } => format!("calls {function} at {caller}"),
+            RescueKind::Call { function, caller: None } => format!("calls {function}"),
+            RescueKind::Announced(text) => format!("prints `@raft {text}`"),
+            RescueKind::ForcedMembers => {
+                "restarts with members that no leader has appended, as after etcd's --force-new-cluster".into()
+            }
+            RescueKind::StartsOver(id) => format!("starts the node {id} again, in a lower term"),
+            RescueKind::SharesId { id, other_machine } => {
+                format!("starts the node {id}, which runs on S{other_machine}")
+            }
+        };
+        write!(f, "S{} {}", self.machine, printable(&action))
+    }
+}
+
+/// Explains why a group has two nodes with one ID, unless its processes run several nodes at once. Those belong to
+/// several Raft groups, which may well use the same IDs.
+pub(super) fn behind_twins(facts: &RaftFacts, steps: &[FactStep<'_>]) -> Option<Rescue> {
+    let process = |life: &Life<'_>| (life.machine, life.boot);
+    let overlap = |earlier: &Life<'_>, later: &Life<'_>| earlier.last_event > later.began.number();
+
+    let mut last_by_process = BTreeMap::new();
+    let mut last_by_id = BTreeMap::new();
+    let mut first_rescue = None;
+    for life in lives(steps) {
+        if last_by_process.insert(process(&life), life).is_some_and(|earlier| overlap(&earlier, &life)) {
+            return None;
+        }
+
+        let Some(earlier) = last_by_id.insert(life.id, life) else { continue };
+        // A server can read its ID from a disk that raftbox has copied.
+        let has_foreign_disk = facts.machines.history(life.machine).is_damaged(EventNumber::FIRST..life.began.number());
+        let kind = if overlap(&earlier, &life) && !has_foreign_disk {
+            RescueKind::SharesId { id: life.id.into(), other_machine: earlier.machine }
+        } else if process(&earlier) == process(&life) && life.start.term < earlier.last_term {
+            RescueKind::StartsOver(life.id.into())
+        } else {
+            continue;
+        };
+        first_rescue.get_or_insert(Rescue { moment: life.began, machine: life.machine, kind });
+    }
+    first_rescue
+}
+
+impl RaftFacts {
+    /// Whether the node of a machine was a voter, and the newest leader of its group no longer lists it.
+    pub(crate) fn shows_removal(&self, machine: NodeId) -> bool {
+        let lines =
+            self.lines.iter().filter(|line| matches!(kind_of(&line.text), Some("start" | "leader" | "members")));
+        let facts = lines.filter_map(|line| Some((line.machine, RaftFact::read(&line.text).ok()?)));
+        let Some((_, own)) = facts.clone().rfind(|(printer, _)| *printer == machine) else { return false };
+
+        let mut was_voter = false;
+        let mut leader = None;
+        let mut is_listed_by = BTreeMap::new();
+        for (printer, fact) in facts {
+            if self.server_group(printer) != self.server_group(machine) || fact.group_name() != own.group_name() {
+                continue;
+            }
+            match fact.change {
+                Change::Role { role: Role::Leader, .. } => leader = Some(fact.node),
+                Change::Members { voters, .. } => {
+                    let is_listed = ids(voters).any(|id| id == own.node);
+                    was_voter |= is_listed;
+                    is_listed_by.insert(fact.node, is_listed);
+                }
+                _ => {}
+            }
+        }
+        was_voter && leader.is_some_and(|leader| is_listed_by.get(leader) == Some(&false))
+    }
+}

@@ -1,0 +1,171 @@
+//! Finds the periods in which a fault can explain why a server gives up, and exits.
+//!
+//! Such a period begins with a fault anywhere in the cluster. It lasts until that fault has ended, a server leads again,
+//! and the time of one more election has passed:
+//!
+//! ```text
+//! 1.0 s   the leader S1 crashes     the period begins
+//! 1.2 s   S1 restarts
+//! 1.5 s   S2 is elected
+//! 2.1 s                             the period ends, if an election takes 0.6 s
+//! ```
+//!
+//! No event says that a link or a disk is slow. So a packet or a sync counts as a fault while it is overdue. A server
+//! that has exited is a fault for the others, but not for itself: one exit must not excuse the next.
+
+use raftbox_event::{Effect, Event, Input, Lever, MessageName, Micros, NodeId, Operation, Work, is_server};
+use raftbox_observe::Observed;
+use raftbox_observe::links::Cuts;
+use raftbox_observe::roster::Roster;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The longest times that the network and the disks take without a fault.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Latencies {
+    /// From the departure of a packet to its arrival.
+    pub packet: Micros,
+    /// From the start of a sync to its end.
+    pub sync: Micros,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct FaultPeriods {
+    latencies: Latencies,
+    cuts: Cuts,
+    /// The servers that a crash, a pause or a signal keeps from working.
+    stopped: BTreeSet<NodeId>,
+    /// The work that a server's Raft library has been told to put off.
+    stalled: BTreeSet<(NodeId, Work)>,
+    /// The time at which each packet in the network is due.
+    packets: BTreeMap<MessageName, Micros>,
+    /// The time at which each pending sync is due.
+    syncs: BTreeMap<(NodeId, u64), Micros>,
+    /// The servers that have exited, each with the time of its next start. That is `None` while it is down.
+    exited: BTreeMap<NodeId, Option<Micros>>,
+    /// The last time at which a fault began or ended, or at which the election after a fault ended.
+    last_fault_at: Option<Micros>,
+    /// Whether no server has led since the last fault.
+    awaits_leader: bool,
+}
+
+impl FaultPeriods {
+    pub(super) fn new(latencies: Latencies) -> Self {
+        Self { latencies, ..Self::default() }
+    }
+
+    /// Processes the next event. `lacks_leader` says whether the cluster had lost its leader before it.
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, lacks_leader: bool) {
+        self.awaits_leader &= lacks_leader;
+        if self.awaits_leader {
+            self.last_fault_at = Some(observed.at);
+        }
+
+        let is_fault = match observed.event {
+            _ if observed.is_crash() => self.stop(observed.event.node().unwrap_or_default()),
+            Event::Cause(cause) => self.apply_input(observed.at, cause.input()),
+            Event::Effect(effect) => {
+                self.apply_effect(observed.at, effect);
+                false
+            }
+        };
+        if is_fault {
+            self.last_fault_at = Some(observed.at);
+            self.awaits_leader = true;
+        }
+    }
+
+    /// Returns whether the machine is a server. The operator stops its own machine, which is no fault.
+    fn stop(&mut self, node: NodeId) -> bool {
+        if is_server(node) {
+            self.stopped.insert(node);
+        }
+        is_server(node)
+    }
+
+    /// Returns whether the input begins or ends a fault.
+    fn apply_input(&mut self, now: Micros, input: Input<'_>) -> bool {
+        match input {
+            Input::Pause { node } | Input::Signal { node, .. } => self.stop(node),
+            Input::Resume { node } => self.stopped.remove(&node),
+            Input::Boot { node, .. } => {
+                self.stalled.retain(|(server, _)| *server != node);
+                self.syncs.retain(|(server, _), _| *server != node);
+                if let Some(restarted_at) = self.exited.get_mut(&node) {
+                    restarted_at.get_or_insert(now);
+                }
+                self.stopped.remove(&node)
+            }
+            Input::Link { from, to, up } => {
+                let was_cut = self.cuts.is_cut(from, to);
+                self.cuts.set(from, to, up);
+                was_cut || !up
+            }
+            Input::Deliver { message, alterations, .. } => {
+                let was_overdue = self.packets.remove(&message).is_some_and(|due| due < now);
+                was_overdue || !alterations.is_empty()
+            }
+            Input::Lose { message, .. } => {
+                self.packets.remove(&message);
+                true
+            }
+            Input::Synced { node, sync, status, .. } => {
+                let was_overdue = self.syncs.remove(&(node, sync)).is_some_and(|due| due < now);
+                was_overdue || status < 0
+            }
+            // A scenario can set the clocks before the run begins.
+            Input::Clock { .. } => now > 0,
+            Input::Disk { fault, .. } => !fault.mends(),
+            Input::Decide { .. } => true,
+            Input::Operate { node, operation } => self.apply_operation(node, operation),
+            _ => false,
+        }
+    }
+
+    /// Returns whether an action of the operator disturbs the servers.
+    fn apply_operation(&mut self, node: NodeId, operation: Operation<'_>) -> bool {
+        match operation {
+            Operation::Pulls(Lever::Stall(work), _) => {
+                self.stalled.insert((node, work));
+            }
+            Operation::Pulls(Lever::Resume(work), _) => {
+                self.stalled.remove(&(node, work));
+            }
+            Operation::Pulls(Lever::Transfer(_), _) | Operation::IsBusy(_) => {}
+            _ => return false,
+        }
+        true
+    }
+
+    fn apply_effect(&mut self, now: Micros, effect: &Effect<'_>) {
+        match *effect {
+            Effect::Sent { message, .. } => {
+                self.packets.insert(message, now.saturating_add(self.latencies.packet));
+            }
+            Effect::Sync { node, sync, .. } | Effect::SyncFile { node, sync, .. } if is_server(node) => {
+                self.syncs.insert((node, sync), now.saturating_add(self.latencies.sync));
+            }
+            Effect::Exited { node, .. } | Effect::Trapped { node } if is_server(node) => {
+                self.exited.insert(node, None);
+            }
+            _ => {}
+        }
+    }
+
+    /// Whether a fault can explain an exit of the server `node` at the time `now`.
+    pub(super) fn explains_exit(&self, node: NodeId, now: Micros, election: Micros, roster: &Roster) -> bool {
+        let is_recent = |at: Micros| now - at <= election;
+        // The cluster does not miss a server that is no member.
+        let is_member = |server: NodeId| roster.server(server).may_be_member();
+
+        let has_lasting_fault = !self.cuts.is_empty()
+            || !self.stalled.is_empty()
+            || roster.is_busy
+            || self.stopped.iter().copied().any(is_member)
+            || self.packets.values().chain(self.syncs.values()).any(|due| *due < now);
+        let misses_peer = self
+            .exited
+            .iter()
+            .any(|(&peer, restarted_at)| peer != node && is_member(peer) && restarted_at.is_none_or(is_recent));
+        has_lasting_fault || misses_peer || self.last_fault_at.is_some_and(is_recent)
+    }
+}
