@@ -4,7 +4,7 @@
 //! `KEPT` lists the releases from 0.1.0 on, each with its flags, its node settings and its guide to scenarios. A *link*
 //! is a text that encodes the scenario and the seed of a run.
 
-use super::KEPT;
+use super::{KEPT, Release};
 use raftbox::cli::{Surroundings, main_with};
 use raftbox::link::Written;
 use raftbox::scenario::Scenario;
@@ -113,21 +113,23 @@ fn program(path: &str, code: u32) -> String {
     path.to_owned()
 }
 
-/// The scenarios in a guide.
-fn examples(guide: &str) -> Vec<Scenario> {
+/// The scenarios in the guide of a release.
+fn examples(release: &Release) -> Vec<Scenario> {
     let read = |example: &String| {
         let has_nodes = example.lines().any(|line| line.starts_with("nodes = ") && !line.contains('['));
-        let is_whole = has_nodes || example.contains("nodes = 5") || example.contains("name = ");
+        // Since 0.1.7, each example is a whole file.
+        let is_whole =
+            release.version >= "0.1.7" || has_nodes || example.contains("nodes = 5") || example.contains("name = ");
         let text = if is_whole { example.clone() } else { format!("nodes = 5\n{example}") };
         Scenario::read("guide", &text, None).unwrap_or_else(|mistake| panic!("{mistake}\n{example}"))
     };
-    toml_blocks(guide).iter().map(read).collect()
+    toml_blocks(release.guide).iter().map(read).collect()
 }
 
 #[test]
 fn every_key_and_step_of_a_scenario_is_read() {
     for release in KEPT {
-        assert!(examples(release.guide).len() >= 10, "{}", release.version);
+        assert!(examples(release).len() >= 10, "{}", release.version);
     }
 }
 
@@ -136,7 +138,7 @@ fn links_with_every_step_have_the_same_steps() {
     // A link stores each verb and key as its index in a list, so a reordered list would change old links.
     for release in &KEPT[1..] {
         let links = fs::read_to_string(release.file("guide-links.txt")).unwrap();
-        let mut examples = examples(release.guide);
+        let mut examples = examples(release);
         // The command wrote the links of later releases, and it writes none for the plan of a cluster.
         examples.retain(|example| release.version <= "0.1.3" || example.program.is_none());
         assert_eq!(links.lines().count(), examples.len());

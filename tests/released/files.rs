@@ -145,6 +145,20 @@ fn links_of_scripts_lead_to_their_runs() {
 }
 
 #[test]
+fn links_of_the_workshop_lead_to_their_failures() {
+    for release in &KEPT[7..] {
+        let all = links(release, "workshop-links.txt");
+        assert!(!all.is_empty(), "{}", release.version);
+        for (digest, link) in all {
+            // The script takes two votes of five for a majority.
+            let (out, err, code) = raftbox(&["run", "--quiet", "--link", &link]);
+            assert!(out.contains(&format!("digest      {digest}")), "{link}: {out}{err}");
+            assert!(code == 1 && out.contains("✗ leader-has-votes"), "{link}: {out}");
+        }
+    }
+}
+
+#[test]
 fn built_in_scenarios_of_0_1_1_run_as_they_did() {
     built_in_scenarios_run_as_they_did(&KEPT[1]);
 }
@@ -172,6 +186,11 @@ fn built_in_scenarios_of_0_1_5_run_as_they_did() {
 #[test]
 fn built_in_scenarios_of_0_1_6_run_as_they_did() {
     built_in_scenarios_run_as_they_did(&KEPT[6]);
+}
+
+#[test]
+fn built_in_scenarios_of_0_1_7_run_as_they_did() {
+    built_in_scenarios_run_as_they_did(&KEPT[7]);
 }
 
 fn built_in_scenarios_run_as_they_did(release: &Release) {
@@ -234,8 +253,16 @@ fn the_current_node_runs_an_old_plan_and_is_compared() {
 fn a_ledger_tells_which_seeds_broke_also_when_the_scenario_changed() {
     // A ledger is a file with the result of each seed of a search. For each release, this lists the number of seeds in
     // its ledger, and those that failed.
-    let ledgers: [_; KEPT.len()] =
-        [(10, vec![0, 7]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0])];
+    let ledgers: [_; KEPT.len()] = [
+        (10, vec![0, 7]),
+        (6, vec![0]),
+        (6, vec![0]),
+        (6, vec![0]),
+        (6, vec![0]),
+        (6, vec![0]),
+        (6, vec![0]),
+        (6, vec![0]),
+    ];
     for (release, (seeds, broke)) in KEPT.iter().zip(ledgers) {
         let text = fs::read_to_string(release.file("hunt.ledger")).unwrap();
         let mut scenario = Scenario::built_in("chaos", None).unwrap();

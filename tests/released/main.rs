@@ -8,6 +8,7 @@
 //! | `program` | a program as README, rustdoc and docs/reference/guests.md show it |
 //! | `files` | run files, links, ledgers and lessons |
 //! | `clusters` | saved runs of programs |
+//! | `kept` | cluster files, and the regression tests that `raftbox keep` wrote |
 //! | `failures` | the digests of runs that fail, with their accounts |
 //! | `command` | flags, exit codes, scenario keys, and the fields of JSON and JUnit |
 //! | `reports` | the JSON that a release printed, and its ledgers and packs of programs |
@@ -24,6 +25,7 @@ mod command;
 mod failures;
 mod files;
 mod items;
+mod kept;
 mod program;
 mod reports;
 
@@ -66,6 +68,7 @@ releases! {
     "0.1.4" 4
     "0.1.5" 5
     "0.1.6" 5
+    "0.1.7" 6
 }
 
 impl Release {

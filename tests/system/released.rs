@@ -1,9 +1,10 @@
 //! The promises of `tests/released` for Go programs. `tokio.rs` checks the JSON of Rust tests.
 
-use crate::tools::{needs_go, output, raftbox};
+use crate::tools::{command_in, folder_with, needs_go, output, raftbox, write_files};
 use raftbox::scenario::release::RELEASES;
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::json::{assert_replayed, lost_fields};
+use serde_json::{Value, json};
 
 #[test]
 fn go_tests_have_their_fields() {
@@ -30,4 +31,35 @@ fn saved_clusters_repeat_without_go() {
     let oldest = in_checkout("tests/released/0.1.1/register-cluster.run");
     let (text, _) = output(&mut raftbox(&["replay", oldest.to_str().unwrap()]));
     assert!(text.contains("cluster.toml\t10.207s"), "{text}");
+}
+
+/// The file has only its plan, so the programs must run again. After a crash, its server exits at each start.
+#[test]
+fn a_saved_cluster_without_events_repeats_its_failure() {
+    let file = in_checkout("tests/released/0.1.7/go-exits-plan-cluster.run");
+    let (text, _) = output(raftbox(&["replay", file.to_str().unwrap(), "--format=json"]).env("PATH", ""));
+    let report: Value = serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {text}"));
+
+    assert_eq!(report["digest"], "89490ee3a6e2c965f35c175c9d612f3c", "{text}");
+    assert_eq!(json!([report["same"], report["result"]]), json!([true, "failure"]), "{text}");
+    let failure = &report["failures"][0];
+    assert_eq!(json!([failure["property"], failure["event"]]), json!(["programs-end-well", 166]), "{text}");
+}
+
+#[test]
+fn a_kept_go_test_fails_until_the_fix() {
+    needs_go();
+    let test = include_str!("../released/0.1.2/programs/coin/coin_test.go");
+    let project = folder_with(&[
+        ("go.mod", include_str!("../released/0.1.2/programs/go.mod")),
+        ("coin/coin_test.go", test),
+        ("raftbox-kept/TestCoin.toml", include_str!("../released/0.1.7/kept/TestCoin.toml")),
+    ]);
+
+    let (text, code) = command_in(&project, "test raftbox-kept");
+    assert!(code == 1 && text.contains("coin_test.go:10: tails"), "{text}");
+
+    write_files(project.path(), &[("coin/coin_test.go", &test.replace("== 1", "== 2"))]);
+    let (text, code) = command_in(&project, "test raftbox-kept");
+    assert_eq!(code, 0, "{text}");
 }

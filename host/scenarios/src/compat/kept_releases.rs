@@ -55,6 +55,7 @@ releases! {
     "0.1.4" "f8dfa6dddf679cfbab7e00564e6e04b217c84f530b7d8f94c9d19ab16cbd5372"
     "0.1.5" "823dd9ce25b32728aee0122bdb62dcd3f840b45c315f751181798916f5a08a8a"
     "0.1.6" "3bf56e62cf655d44d55954f1ad591ca79ec1e07d29bddf476683c2beb043371a"
+    "0.1.7" "3bf56e62cf655d44d55954f1ad591ca79ec1e07d29bddf476683c2beb043371a"
 }
 
 /// The texts of a release, by name.
