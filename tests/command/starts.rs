@@ -178,6 +178,25 @@ fn servers_that_quit_leave_no_result_unless_nothing_needs_them() {
 }
 
 #[test]
+fn a_run_file_of_format_6_keeps_its_verdict() {
+    let folder = Folder::new();
+    folder.write("quits", module(r#"(func (export "_start"))"#));
+    folder.write("works", module(r#"(func (export "_start") (call $sleep (i64.const 1000000000)))"#));
+    folder.write("c.toml", "nodes = 1\nfor = '1s'\nprogram.wasm = 'quits'\nclient.wasm = 'works'");
+    let (said, code) = folder.command("run @c.toml --out @new.run");
+    assert!(code == 3 && said.contains("a server has quit"), "{said}");
+
+    // Release 0.1.7 wrote the same file, with the number of its format.
+    let new_file = std::fs::read(folder.path("new.run")).unwrap();
+    let after_format = new_file.strip_prefix(br#"{"raftbox_run":7"#).unwrap();
+    folder.write("old.run", [br#"{"raftbox_run":6"#.as_slice(), after_format].concat());
+    for (file, text) in [("new.run", "a server has quit"), ("old.run", "early exit of a server without an error")] {
+        let (said, _) = folder.command(&format!("replay @{file}"));
+        assert!(said.contains("as recorded") && said.contains(text), "{said}");
+    }
+}
+
+#[test]
 fn a_rescue_leaves_no_result_unless_the_file_allows_it() {
     let (said, code) = run("nodes = 1\nprogram.wasm = 'rescues'", "");
     assert!(code == 3 && said.contains("S1 prints `@raft g 1 override`. This rescue"), "{said}");

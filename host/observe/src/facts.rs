@@ -147,8 +147,8 @@ pub enum Change<'a> {
     Commit { index: u64 },
     /// `apply index= [hash=]`: when the node passes an entry to its state machine.
     Apply { index: u64, hash: Option<u64> },
-    /// `override [call=] [caller=]`: before a rescue replaces the node's state. It needs no `start`, and a tapped server
-    /// can print it too. The result quotes `call`, a function, and `caller`, a source line.
+    /// `override [call=] [caller=]`: before a rescue replaces the node's state. It needs no `start`, and a tapped
+    /// server can print it too. The result quotes `call`, a function, and `caller`, a source line.
     ///
     /// A tap adds a `cause` if it gives up on the node, for example for its ID. That sets `is_for_id`, and
     /// [`TapLimit::in_fact`] reads the cause.

@@ -59,8 +59,8 @@ impl OldLogs {
     }
 }
 
-/// Returns the lives that begin with a committed change of the members that no node has appended. Only a user can have written
-/// that, for example to recover from the loss of a majority.
+/// Returns the lives that begin with a committed change of the members that no node has appended. Only a user can
+/// have written that, for example to recover from the loss of a majority.
 pub(super) fn find_overrides<'a>(steps: &[FactStep<'a>]) -> Vec<Life<'a>> {
     let mut started_ids = BTreeSet::new();
     let mut known_changes = BTreeSet::new();

@@ -1,7 +1,7 @@
 //! Finds the periods in which a fault can explain why a server gives up, and exits.
 //!
-//! Such a period begins with a fault anywhere in the cluster. It lasts until that fault has ended, a server leads again,
-//! and the time of one more election has passed:
+//! Such a period begins with a fault anywhere in the cluster. It lasts until that fault has ended, a server leads
+//! again, and the time of one more election has passed:
 //!
 //! ```text
 //! 1.0 s   the leader S1 crashes     the period begins

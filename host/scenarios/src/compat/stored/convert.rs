@@ -67,9 +67,9 @@ fn later_keys(scenario: &mut Scenario) -> Vec<TableFields<'_>> {
 
 /// The keys of a program's table after release 0.1.3. A new one goes to the end here too.
 fn later_keys_of_program(program: &mut Program) -> Vec<TableFields<'_>> {
-    vec![
-        keys!(program: missing group version upgrade tap syncs request delete stale_reads folders ports exits rescue pass_env),
-    ]
+    vec![keys! {
+        program: missing group version upgrade tap syncs request delete stale_reads folders ports exits rescue pass_env
+    }]
 }
 
 /// The keys of release 0.1.3. [`AddedKeys`] reads the same JSON, so this list cannot grow.
