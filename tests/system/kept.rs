@@ -91,14 +91,14 @@ fn a_rust_test_keeps_its_schedule_and_has_no_result_after_a_rename() {
     assert!(passed.contains("counts ran with the kept schedule in") && passed.contains("100 seeds"), "{passed}");
 
     // An ignored test has no result, even if another one runs beside it.
-    edit(source, "fn counts()", "#[ignore]\nfn counts()");
+    edit(source, "fn counts()", "#[cfg_attr(test, ignore)]\nfn counts()");
     run(root, "test raftbox-kept", 3);
     edit(&root.join("raftbox-kept/counts.toml"), r#""--exact", "#, "");
     let ignored = run(root, "test raftbox-kept", 3);
     assert!(ignored.contains("counts is among the ignored tests") && !ignored.contains("ok  "), "{ignored}");
     edit(&root.join("raftbox-kept/counts.toml"), r#""--", "#, r#""--", "--exact", "#);
 
-    edit(source, "#[ignore]\nfn counts()", "fn adds()");
+    edit(source, "#[cfg_attr(test, ignore)]\nfn counts()", "fn adds()");
     run(root, "test raftbox-kept", 3);
 }
 

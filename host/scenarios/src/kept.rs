@@ -45,7 +45,7 @@ pub struct Kept {
     /// The folder in which that command runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub folder: Option<String>,
-    /// For Go tests: The subtests that must run. Without this key, no subtest may be skipped.
+    /// For Go tests: The subtests that must run; without this key, no subtest may be skipped.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub must_run: Vec<String>,
     /// The value of `--guest`.

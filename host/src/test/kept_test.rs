@@ -1,7 +1,7 @@
 //! Checks that the test of a *kept file*, a regression test from `raftbox keep`, has really run.
 //!
 //! A Go test also passes if the subtest with the bug is skipped, renamed or removed. So `raftbox keep` writes the
-//! failing subtests into the key `must_run`, and each seed adds them to its *scope*, the list of all that it has tested.
+//! failing subtests into the key `must_run`, and each seed adds them to its *scope*, the list of what it has tested.
 //! A file without that key does not say where the bug is, so none of its subtests may be skipped:
 //!
 //! ```text

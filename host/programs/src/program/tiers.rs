@@ -223,3 +223,27 @@ impl Upgrade {
         self.result.get_or_init(|| compiled.ok()?.ok());
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::cell::Cell;
+
+    #[test]
+    fn a_new_process_waits_for_the_compiler_only_until_the_search_stops() {
+        let module = wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "_start")))"#).unwrap();
+        let source = Source::new(&module, None);
+        let mut tiers = Tiers::new(&source, None, Some(Compiler::Optimizing)).unwrap();
+        // This upgrade never ends.
+        tiers.upgrades.push(Upgrade { has_started: true.into(), ..Upgrade::new(Tier::Whole, 0) });
+
+        let polls = Cell::new(0);
+        tiers.current(&|| {
+            polls.set(polls.get() + 1);
+            set_waits_for_compiler(polls.get() < 2);
+            polls.get() == 5
+        });
+        set_waits_for_compiler(true);
+        assert_eq!(polls.get(), 2);
+    }
+}

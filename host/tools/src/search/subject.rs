@@ -44,8 +44,8 @@ pub trait Inputs {
 /// The numbers of the probes that have fired, by the hash of the build that has these probes.
 pub type FiredProbes = BTreeMap<String, BTreeSet<u32>>;
 
-/// The *probes* of `--cover`, each of which records that a line has run. The ledger keeps them, so that a resumed search
-/// also has the lines of the seeds that it skips.
+/// The *probes* of `--cover`, each of which records that a line has run. The ledger keeps them, so that a resumed
+/// search also has the lines of the seeds that it skips.
 pub trait Probes {
     /// Returns the probes that have fired so far, with an entry for each build.
     fn fired(&self) -> FiredProbes;
