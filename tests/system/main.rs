@@ -32,6 +32,7 @@ mod portable;
 mod released;
 mod schedulers;
 mod scripts;
+mod secrets;
 mod servers;
 mod situations;
 mod steady;

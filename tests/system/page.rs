@@ -267,11 +267,11 @@ fn the_code_has_no_path_of_this_computer() {
 
     let mut modules = Vec::new();
     for folder in ["", "guests", "script"].map(|name| raftbox_web_bundler::dist_folder().join(name)) {
-        let files = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+        let files = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
         modules.extend(files.filter(|file| file.extension().is_some_and(|extension| extension == "wasm")));
     }
     let texts =
-        Vec::from_iter(modules.iter().map(|file| String::from_utf8_lossy(&std::fs::read(file).unwrap()).into_owned()));
+        Vec::from_iter(modules.iter().map(|file| String::from_utf8_lossy(&fs::read(file).unwrap()).into_owned()));
 
     assert!(texts.iter().any(|text| text.contains("/~cargo/registry/")), "the modules have the paths of their sources");
     for (file, text) in modules.iter().zip(&texts) {

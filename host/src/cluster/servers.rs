@@ -174,6 +174,9 @@ impl Servers {
 
     /// Returns the programs in a run file.
     pub(super) fn recorded(file: &RunFile, environment: &Environment) -> Result<Self, Error> {
+        if file.head.masked_digest.is_some() {
+            return Err(wrong("this run comes from a page or a link, so it has no programs; ask for its run file"));
+        }
         let packed = unpack_run_file(file).ok_or_else(|| wrong("this run file lacks a program; copy it again"))?;
         let servers = packed.compile(environment)?;
 
