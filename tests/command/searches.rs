@@ -172,7 +172,8 @@ fn merge_wants_the_seeds_of_all_ledgers_in_any_order_and_only_their_last_version
     assert!(code == 2 && said.contains("different versions"), "{said}");
     hunt("--seeds 0..4 --shard 2/2 --ledger @2.jsonl");
     let (said, code) = folder.command("merge @1.jsonl @2.jsonl --quiet");
-    assert!(code == 0 && said.starts_with("✓ 4 seeds, no violations\n· not judged: election-safety (add"), "{said}");
+    assert!(code == 0 && said.starts_with("✓ 4 seeds, no violations\n· excused: "), "{said}");
+    assert!(said.contains("\n· not judged: election-safety (add"), "{said}");
     assert!(folder.command("merge @servers.toml").0.contains("this is not a ledger"));
 }
 

@@ -36,7 +36,11 @@ impl Project {
 
     /// Writes a kept file of `bad.toml`.
     fn keep(&self, name: &str, cluster: &str) {
-        self.0.write(name, format!("[kept]\ncluster = '{cluster}'\nproperty = 'programs-end-well'\nseeds = 2\n"));
+        std::fs::create_dir_all(Path::new(&self.0.path(name)).parent().unwrap()).unwrap();
+        self.0.write(
+            name,
+            format!("[kept]\ncluster = '{cluster}'\nproperty = 'programs-end-well'\nseeds = 2\nsituation = {{}}\n"),
+        );
     }
 }
 
@@ -115,7 +119,7 @@ fn kept_files_behind_symbolic_links_run() {
     std::fs::create_dir(project.0.path("raftbox-kept")).unwrap();
     symlink("../team/shared", project.0.path("raftbox-kept/shared")).unwrap();
     symlink(".", project.0.path("raftbox-kept/circle")).unwrap();
-    assert!(project.run("test @ --seeds 0..2", 1).contains("FAIL\traftbox-kept/shared/bad.toml"));
+    assert!(project.run("test @ --seeds 0..2", 1).contains("shared/bad.toml\t2 of 2 seeds failed"));
 
     symlink("../gone", project.0.path("raftbox-kept/nowhere")).unwrap();
     assert!(project.run("test @ --seeds 0..2", 2).contains("raftbox-kept/nowhere: cannot read"));

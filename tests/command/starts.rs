@@ -190,9 +190,9 @@ fn a_run_file_of_format_6_keeps_its_verdict() {
     let new_file = std::fs::read(folder.path("new.run")).unwrap();
     let after_format = new_file.strip_prefix(br#"{"raftbox_run":7"#).unwrap();
     folder.write("old.run", [br#"{"raftbox_run":6"#.as_slice(), after_format].concat());
-    for (file, text) in [("new.run", "a server has quit"), ("old.run", "early exit of a server without an error")] {
-        let (said, _) = folder.command(&format!("replay @{file}"));
-        assert!(said.contains("as recorded") && said.contains(text), "{said}");
+    for (file, text, expected_code) in [("new.run", "a server has quit", 3), ("old.run", "✓ 1 property held", 0)] {
+        let (said, code) = folder.command(&format!("replay @{file}"));
+        assert!(code == expected_code && said.contains("as recorded") && said.contains(text), "{said}");
     }
 }
 

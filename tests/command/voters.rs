@@ -53,7 +53,8 @@ fn grow(formed: u64, nodes: usize, keys: &str) -> (String, u8) {
         &[(0, &starts[2])],
         &[(0, &starts[3])],
     ];
-    run(&format!("profile = 'chaos'\n{keys}"), &scripts[..nodes])
+    // The scripts rely on equal clocks.
+    run(&format!("profile = 'chaos'\nclock.drift = 0\n{keys}"), &scripts[..nodes])
 }
 
 #[test]

@@ -226,8 +226,13 @@ fn the_world_and_the_scheduler_never_decode_raft() {
 
 #[test]
 fn only_the_events_know_how_signals_and_scopes_are_stored() {
-    // The clients of the scheduler and of the first page write requests.
-    let writers = ["host/event", "host/sim/src/scheduler/workload", "web/intro/src/cluster"];
+    // The clients of the scheduler and of the first page write requests. Masking rewrites their stored bytes.
+    let writers = [
+        "host/event",
+        "host/sim/src/scheduler/workload",
+        "web/intro/src/cluster",
+        "host/tools/src/masking/payloads.rs",
+    ];
     // The published signature of `Disk::sync_file` takes the scope of a sync as a number.
     let numbers = ["host/event", "host/sim/src/world/disk/syncs.rs"];
     for folder in ["host", "web"] {

@@ -9,6 +9,7 @@
 //! | `conclusion` | the result of all searches of a command |
 //! | `shrunk_run` | a failing run with as few steps as possible |
 //! | `difference`, `replay`, `opened_link` | comparisons of a run with another one, with its file, and with its link |
+//! | `runs` | the subject, the seeds and the flags of a command that raftbox prints |
 //! | `last_failure` | the failure that a bare `show`, `shrink`, `keep` or `replay` takes |
 //! | `history`, `conformance`, `grade`, `homework` | the results of `check`, `conformance`, `workshop` and `lesson` |
 
@@ -23,4 +24,5 @@ pub(crate) mod last_failure;
 pub(crate) mod opened_link;
 pub(crate) mod replay;
 pub(crate) mod report;
+pub(crate) mod runs;
 pub(crate) mod shrunk_run;

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 /// Raft nodes that never elect a leader in time.
 const GUESTS: &str = "nodes = 3\nfor = '1s'\nsettle = '1s'\nnode = { election_min = '5s', election_max = '6s' }\n";
 /// Servers that run `server.wasm`.
-const SERVERS: &str = "nodes = 3\nfor = '1s'\nprogram.wasm = 'server.wasm'\n";
+const SERVERS: &str = "nodes = 3\nfor = '1s'\nprogram.wasm = 'server.wasm'\nprogram.exits = [0]\n";
 const CRASHES: &str = "faults.crash = { every = '400ms', lasts = '10ms' }\n";
 
 /// Has `guests.toml`, `servers.toml` and `server.wasm`. Each seed of each fails.

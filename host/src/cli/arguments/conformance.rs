@@ -7,9 +7,9 @@
 use super::execution::Jobs;
 use super::help_texts::{EXIT_CODES, VERBOSE};
 use super::output_options::Format;
-use super::request::Runs;
 use super::run_options::RunOptions;
 use super::values::{parse_quantity, parse_range};
+use crate::cli::results::runs::Runs;
 use crate::subject::Subject;
 use clap::ValueHint;
 use raftbox_event::units::Size;

@@ -4,8 +4,9 @@
 //! clock. A flag can fix each part.
 
 use super::execution::Execution;
-use super::request::{Request, Runs};
+use super::request::Request;
 use super::values::{parse_quantity, parse_range};
+use crate::cli::results::runs::Runs;
 use crate::subject::Subject;
 use crate::test::Scheduling;
 use clap::{ValueEnum, ValueHint};

@@ -10,12 +10,9 @@ use super::execution::Execution;
 use super::measuring::Measuring;
 use super::program_options::ShrinkFlags;
 use super::run_files::{OutputPaths, Questions, Sharing};
-use crate::cluster::Changes;
+use crate::cli::results::runs::Runs;
 use crate::subject::Subject;
 use raftbox_explain::failure::PICTURE_WIDTH;
-use serde::{Deserialize, Serialize};
-use std::fmt;
-use std::ops::Range;
 use std::path::PathBuf;
 
 /// All that the user has asked of one search.
@@ -24,15 +21,6 @@ pub(crate) struct Request {
     pub(crate) runs: Runs,
     pub(crate) execution: Execution,
     pub(crate) outputs: Outputs,
-}
-
-/// All that determines the runs of a search.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Runs {
-    pub(crate) subject: Subject,
-    /// `None` stands for the usual seed of the subject.
-    pub(crate) seeds: Option<Range<u64>>,
-    pub(crate) changes: Changes,
 }
 
 /// The further results of a search. Each field has a flag, and each kind of subject has only some of these flags.
@@ -73,45 +61,6 @@ impl Request {
     pub(crate) fn has_seeds(&self) -> bool {
         let has_count = matches!(&self.runs.subject, Subject::Go(tests) if tests.has_count());
         self.runs.seeds.is_some() || has_count
-    }
-}
-
-impl Runs {
-    pub(crate) fn new(subject: Subject) -> Self {
-        Self { subject, seeds: None, changes: Changes::default() }
-    }
-
-    /// Returns the run of one of its seeds.
-    pub(crate) fn only(&self, seed: u64) -> Self {
-        Self { seeds: Some(seed..seed.wrapping_add(1)), ..self.clone() }
-    }
-
-    /// Returns the seeds of a test, whose usual seed is 0.
-    pub(crate) fn seed_range(&self) -> Range<u64> {
-        self.seeds.clone().unwrap_or(0..1)
-    }
-
-    /// Returns the seed, if the user has chosen exactly one.
-    pub(crate) fn chosen_seed(&self) -> Option<u64> {
-        // The range of the largest seed, which only `run` takes, ends at 0.
-        self.seeds.as_ref().filter(|seeds| seeds.end == seeds.start.wrapping_add(1)).map(|seeds| seeds.start)
-    }
-}
-
-impl fmt::Display for Runs {
-    /// Prints the command line that runs these seeds.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(seed) = self.chosen_seed() {
-            let [before, after] = self.changes.command_around_seed(&self.subject);
-            return write!(f, "{before}{seed}{after}");
-        }
-
-        let [before, after] = self.subject.command();
-        write!(f, "raftbox {before}")?;
-        if let Some(seeds) = &self.seeds {
-            write!(f, " --seeds {}..{}", seeds.start, seeds.end)?;
-        }
-        write!(f, "{}{after}", self.changes.flags())
     }
 }
 

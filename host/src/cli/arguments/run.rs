@@ -5,11 +5,12 @@
 
 use super::bug_report;
 use super::output_options::OutputOptions;
-use super::request::{Outputs, Request, Runs};
+use super::request::{Outputs, Request};
 use super::run_files::{self, Sharing};
 use super::run_options::RunOptions;
 use super::values::parse_range;
 use crate::Error;
+use crate::cli::results::runs::Runs;
 use crate::cluster::{Built, Changes};
 use crate::subject::Subject;
 use raftbox_tools::error::wrong;

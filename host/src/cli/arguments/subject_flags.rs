@@ -3,10 +3,11 @@
 //! For example, Go tests take `--no-tap` and each flag of `go test`, and a cluster file takes `--nodes`.
 
 use super::collisions::{self, refusal};
-use super::request::{Request, Runs};
+use super::request::Request;
 use super::test::OwnFlags;
 use super::{cargo, cluster, go, hunt, module, run, tool_flags};
 use crate::Error;
+use crate::cli::results::runs::Runs;
 use crate::subject::Subject;
 use clap::builder::{ArgPredicate, Resettable};
 use clap::{ArgGroup, ArgMatches, Args as _, Command, FromArgMatches};

@@ -2,11 +2,12 @@
 
 use super::execute;
 use crate::Error;
-use crate::cli::arguments::request::{Request, Runs};
+use crate::cli::arguments::request::Request;
 use crate::cli::arguments::subject_flags;
 use crate::cli::output::deferred::DeferredErrors;
 use crate::cli::output::frame;
 use crate::cli::results::last_failure::{LastFailure, PASSES_NOW};
+use crate::cli::results::runs::Runs;
 use crate::cli::work::last_events;
 use crate::cli::work::last_failure::build_cluster;
 use crate::cli::{exit_code, interrupts};

@@ -7,7 +7,7 @@
 //! A *ledger* is a file with the result of each seed. A *lab* is a student's Raft from a course, whose RPCs raftbox
 //! watches. Each `subject` here selects one program, for the command that repeats its run.
 
-use crate::cli::arguments::request::{Request, Runs};
+use crate::cli::arguments::request::Request;
 use crate::cli::exit_code;
 use crate::cli::interrupts::{self, Signal};
 use crate::cli::output::annotation::{self, Location};
@@ -19,6 +19,7 @@ use crate::cli::output::test_run;
 use crate::cli::output::{brief, course, junit, search};
 use crate::cli::results::conclusion::{self, any_command_lacks_tests, ran_no_test};
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
+use crate::cli::results::runs::Runs;
 use crate::cli::work::cover_tests::TestCoverage;
 use crate::cli::work::{self, last_failure, saved_files, seeds, shrink_test};
 use crate::environment::{ENDS_SEEDS, Environment, quoted};
@@ -198,20 +199,7 @@ impl<'a> Session<'a> {
         let Observations { last_run, lab } = observations.into_inner().expect("no thread fails with it");
         let failed_seed = summary.first();
 
-        // The short text of a search ends with its verdict, after all that explains its failures.
-        let mut is_verdict_pending = false;
-        if is_text
-            && shows_run
-            && summary.seeds == 1
-            && let Some(run) = last_run
-        {
-            self.print_single_run(runner, &run, &summary, &printer, out)?;
-        } else if execution.reports.is_brief() {
-            brief::search::print_causes(&printer, &summary.causes_by_frequency(), out)?;
-            is_verdict_pending = true;
-        } else {
-            search::print_summary(&printer, &summary, out)?;
-        }
+        let is_verdict_pending = self.print_results(runner, last_run.as_ref(), &summary, &printer, out)?;
         if is_text && self.received_signal().is_none() {
             explain_schedules(runner, &summary, out)?;
         }
@@ -241,6 +229,34 @@ impl<'a> Session<'a> {
         self.deferred_results.extend(results);
         self.summaries.push(summary);
         Ok(())
+    }
+
+    /// Prints the results of a search. Returns whether its verdict is still missing: the short text has that last,
+    /// after all that explains its failures.
+    fn print_results(
+        &self,
+        runner: &Runner,
+        last_run: Option<&Run>,
+        summary: &Summary,
+        printer: &SearchPrinter<'_>,
+        out: &mut dyn Write,
+    ) -> Result<bool, Error> {
+        if self.request.is_text()
+            && printer.shows_run
+            && summary.seeds == 1
+            && let Some(run) = last_run
+        {
+            self.print_single_run(runner, run, summary, printer, out)?;
+            return Ok(false);
+        }
+
+        let is_brief = self.request.execution.reports.is_brief();
+        if is_brief {
+            brief::search::print_causes(printer, &summary.causes_by_frequency(), out)?;
+        } else {
+            search::print_summary(printer, summary, out)?;
+        }
+        Ok(is_brief)
     }
 
     /// Returns the record of the first cause of a search.

@@ -171,12 +171,9 @@ impl Runner<'_, '_> {
         if let Error::Build(_) = error {
             self.has_failed_build = true;
         } else {
-            // Without this case, the report would be all green. If it cannot be written, the exit code is no pass anyway.
-            let execution = seeds::prepare(&request.execution, &request.runs.seed_range(), &mut io::sink());
-            drop(
-                junit::check_file(&execution.reports)
-                    .and_then(|()| junit::write_error(&execution.reports, &job.name, error)),
-            );
+            // Without this case, the report would be all green. If it cannot be written, the exit code is still no 0.
+            let reports = seeds::prepare(&request.execution, &request.runs.seed_range(), &mut io::sink()).reports;
+            drop(junit::check_file(&reports).and_then(|()| junit::write_error(&reports, &job.name, error)));
         }
         Ok(exit_code::of_error(error))
     }

@@ -8,7 +8,6 @@
 mod grading;
 
 use crate::Error;
-use crate::cli::arguments::request::Runs;
 use crate::cli::arguments::submissions::Submissions;
 use crate::cli::arguments::workshop::Args;
 use crate::cli::exit_code;
@@ -17,6 +16,7 @@ use crate::cli::output::frame;
 use crate::cli::output::workshop::{self, Table, stage_command};
 use crate::cli::results::grade::Grade;
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
+use crate::cli::results::runs::Runs;
 use crate::cli::work::last_failure;
 use crate::cluster::scripts;
 use crate::environment::Environment;

@@ -10,8 +10,8 @@
 use super::glossary;
 use super::paint::{BOLD, ERROR, FAINT, wrap};
 use crate::Error;
-use crate::cli::arguments::request::Runs;
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
+use crate::cli::results::runs::Runs;
 use crate::environment::Environment;
 use raftbox_event::printable;
 use raftbox_event::units::Span;

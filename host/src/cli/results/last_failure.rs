@@ -4,8 +4,8 @@
 //! The record has only what the printed command has: a subject, a seed and flags. So it runs today's code, and it
 //! cannot change what a seed means. A *kept file* is a regression test from `raftbox keep`.
 
+use super::runs::Runs;
 use crate::Summary;
-use crate::cli::arguments::request::Runs;
 use crate::subject::Subject;
 use raftbox_scenario::judgement::Failure;
 use serde::{Deserialize, Serialize};

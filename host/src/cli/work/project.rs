@@ -4,7 +4,7 @@
 //! *script* in JavaScript.
 
 use crate::Error;
-use crate::cli::arguments::request::Runs;
+use crate::cli::results::runs::Runs;
 use crate::cluster::guests::Guests;
 use crate::cluster::scripts::is_script;
 use crate::environment::quoted;

@@ -69,7 +69,7 @@ fn create_seed_folder(created: &mut Created, parent: &Path, seed: u64) -> io::Re
     Ok(folder)
 }
 
-/// Returns the place of a file in a folder. The root and each `..` of its path are dropped, so it cannot end up outside.
+/// Returns the path of a file in a folder. The root and each `..` are dropped, so it cannot end up outside.
 fn path_below(folder: &Path, WrittenFile { path, is_removed, .. }: &WrittenFile) -> PathBuf {
     let names = Path::new(path).components().filter(|part| matches!(part, Component::Normal(_)));
     let root = if *is_removed { folder.join("removed") } else { folder.to_owned() };

@@ -6,9 +6,9 @@
 
 use crate::Error;
 use crate::cli::arguments::debug::RunChoice;
-use crate::cli::arguments::request::Runs;
 use crate::cli::output::paint::FAINT;
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
+use crate::cli::results::runs::Runs;
 use crate::cli::work::last_events;
 use crate::cli::work::last_failure::{self, build_cluster};
 use crate::cli::work::last_test::LastTest;

@@ -63,7 +63,7 @@ impl Ending {
 }
 
 impl Keeping<'_> {
-    /// Returns a path at which a new file can be written. By default it lies below `project`, where `raftbox test` looks.
+    /// Returns a path for a new file. By default it lies below `project`, where `raftbox test` looks.
     pub(crate) fn choose_path(&self, project: &Path) -> Result<PathBuf, Error> {
         if let Some(file) = &self.args.out {
             return Ok(file.clone());

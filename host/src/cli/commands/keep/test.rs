@@ -6,8 +6,8 @@
 
 use super::draft::{Draft, Ending, Keeping, RUNS_OF_OTHERS, split_off_candidate};
 use crate::Error;
-use crate::cli::arguments::request::Runs;
 use crate::cli::results::last_failure::PASSES_NOW;
+use crate::cli::results::runs::Runs;
 use crate::cli::work::last_test::LastTest;
 use crate::cli::work::project::Project;
 use crate::paths::{folder_of, relative_path};

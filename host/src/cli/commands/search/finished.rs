@@ -10,7 +10,6 @@
 
 use super::request::ClusterSearch;
 use super::shrink;
-use crate::cli::arguments::request::Runs;
 use crate::cli::arguments::run_files::Questions;
 use crate::cli::interrupts;
 use crate::cli::output::annotation::{self, Location};
@@ -22,6 +21,7 @@ use crate::cli::output::search_printer::SearchPrinter;
 use crate::cli::output::{brief, bug_report, json, junit, measure, search, shrunk_run, verbose};
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::last_failure::{self, LastFailure};
+use crate::cli::results::runs::Runs;
 use crate::cli::results::shrunk_run::{FailingWalk, ShrunkExample};
 use crate::cli::work::explainer::{Explainer, cases_of_search};
 use crate::cli::work::run_files::OutputFiles;

@@ -6,8 +6,9 @@
 //! Unless the user names it, a kept file gets only the flags that do not change what it tests, such as `--jobs`.
 
 use crate::Error;
-use crate::cli::arguments::request::{Request, Runs};
+use crate::cli::arguments::request::Request;
 use crate::cli::arguments::subject_flags;
+use crate::cli::results::runs::Runs;
 use crate::environment::spaced;
 use crate::kept::KeptFile;
 use crate::paths::relative_path;

@@ -5,9 +5,10 @@
 use super::kept_request;
 use super::target::Target;
 use crate::Error;
-use crate::cli::arguments::request::{Request, Runs};
+use crate::cli::arguments::request::Request;
 use crate::cli::arguments::subject_flags;
 use crate::cli::arguments::test::OwnFlags;
+use crate::cli::results::runs::Runs;
 use crate::cli::work::project::DefaultSearch;
 use crate::kept::KeptFile;
 use crate::paths::real_path;

@@ -12,7 +12,7 @@
 //! | a kept file, or `raftbox-kept` | none |
 
 use crate::cli::arguments::file_words::{self, FileWords, Shrink};
-use crate::cli::arguments::request::Runs;
+use crate::cli::results::runs::Runs;
 use crate::cli::work::project::{self, DefaultSearch, Project};
 use crate::cluster::scripts::is_script;
 use crate::init::packages::required_raft_library;

@@ -3,8 +3,8 @@
 use super::plan::Plan;
 use super::target;
 use crate::cli::arguments::command_line::{Cli, Command};
-use crate::cli::arguments::request::Runs;
 use crate::cli::arguments::{cargo, go};
+use crate::cli::results::runs::Runs;
 use crate::cluster::Changes;
 use crate::scheduling::{FaultSteps, Scheduling};
 use crate::subject::{GoTests, Module, Subject};

@@ -1,0 +1,58 @@
+//! The runs that a command chooses: a subject, its seeds, and the flags that change them.
+//!
+//! raftbox prints them as a command line for people, and stores them as the last failure. It never reads that
+//! line back.
+
+use crate::cluster::Changes;
+use crate::subject::Subject;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use std::ops::Range;
+
+/// All that determines the runs of a search.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Runs {
+    pub(crate) subject: Subject,
+    /// `None` stands for the usual seed of the subject.
+    pub(crate) seeds: Option<Range<u64>>,
+    pub(crate) changes: Changes,
+}
+
+impl Runs {
+    pub(crate) fn new(subject: Subject) -> Self {
+        Self { subject, seeds: None, changes: Changes::default() }
+    }
+
+    /// Returns the run of one of its seeds.
+    pub(crate) fn only(&self, seed: u64) -> Self {
+        Self { seeds: Some(seed..seed.wrapping_add(1)), ..self.clone() }
+    }
+
+    /// Returns the seeds of a test, whose usual seed is 0.
+    pub(crate) fn seed_range(&self) -> Range<u64> {
+        self.seeds.clone().unwrap_or(0..1)
+    }
+
+    /// Returns the seed, if the user has chosen exactly one.
+    pub(crate) fn chosen_seed(&self) -> Option<u64> {
+        // The range of the largest seed, which only `run` takes, ends at 0.
+        self.seeds.as_ref().filter(|seeds| seeds.end == seeds.start.wrapping_add(1)).map(|seeds| seeds.start)
+    }
+}
+
+impl fmt::Display for Runs {
+    /// Prints the command line that runs these seeds.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(seed) = self.chosen_seed() {
+            let [before, after] = self.changes.command_around_seed(&self.subject);
+            return write!(f, "{before}{seed}{after}");
+        }
+
+        let [before, after] = self.subject.command();
+        write!(f, "raftbox {before}")?;
+        if let Some(seeds) = &self.seeds {
+            write!(f, " --seeds {}..{}", seeds.start, seeds.end)?;
+        }
+        write!(f, "{}{after}", self.changes.flags())
+    }
+}
