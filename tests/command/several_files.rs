@@ -106,7 +106,21 @@ fn the_first_shard_runs_the_kept_files_however_it_is_written() {
         project.run(&format!("test @ --seeds 0..4 --shard {shard}"), 1);
     }
     assert!(project.run("test @ --seeds 0..4 --shard 02/02", 0).contains("no kept file runs in a later shard"));
-    assert!(project.run("test @raftbox-kept --cover @lines.info", 2).contains("--cover does not apply"));
+    assert!(project.run("test @raftbox-kept --data @all.csv", 2).contains("--data does not apply"));
+}
+
+#[test]
+fn the_outputs_have_the_failure_of_a_kept_file() {
+    let project = Project::new();
+    project.0.write("cluster.toml", project.0.read("good.toml"));
+    project.run("test @ --seeds 0..2 --ledger @all.ledger", 0);
+    project.run("merge @all.ledger", 0);
+
+    project.keep("raftbox-kept/bad.toml", "../bad.toml");
+    let text = project.run("test @ --seeds 0..2 --ledger @all.ledger --shrink @small.toml", 1);
+    assert!(text.ends_with("2 files: 1 failed (raftbox-kept/bad.toml), 1 skipped or interrupted\n"), "{text}");
+    assert!(project.has("small.toml"));
+    project.run("merge @all.ledger", 1);
 }
 
 #[cfg(unix)]

@@ -164,7 +164,9 @@ fn servers_that_quit_leave_no_result_unless_nothing_needs_them() {
         ("waits", "client = { wasm = 'works', start = '1s' }", 3),
         ("waits", "faults.pause = { every = '100ms', lasts = '10ms' }", 3),
         ("boss", "", 3),
-        ("waits", "", 0),
+        ("waits", "", 3),
+        // All servers end, as jobs do.
+        ("usage", "", 0),
     ] {
         let program = format!("program = {{ wasm = 'usage', other = [{{ wasm = '{first}', nodes = ['S1'] }}] }}");
         let (said, code) = run(&format!("nodes = 3\n{keys}\n{program}"), "");

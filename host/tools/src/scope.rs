@@ -121,6 +121,9 @@ pub enum Absence {
     #[default]
     #[serde(rename = "optional")]
     Normal,
+    /// No seed has drawn this fault of a profile. That matters only if a budget has ended the search early.
+    #[serde(rename = "undrawn")]
+    Undrawn,
     /// The user may want to know, but the result does not depend on it.
     #[serde(rename = "warning")]
     Notable,
@@ -373,12 +376,28 @@ impl Scope {
         self.has_scripted_fault || has_happened(Topic::Fault) || has_happened(Topic::Rate)
     }
 
+    /// Whether a budget has ended the search before bad luck could be ruled out.
+    fn lacked_time(&self) -> bool {
+        self.is_out_of_budget && self.runs < ENOUGH_SEEDS
+    }
+
+    /// Returns one gap for all faults of the profile that no seed has drawn, if the search has lacked the time.
+    fn undrawn_faults(&self) -> Option<Gap> {
+        let undrawn = self.items(Topic::Fault).filter(|(_, item)| item.count == 0 && item.absence == Absence::Undrawn);
+        let kinds = Vec::from_iter(undrawn.map(|(kind, _)| kind));
+        if kinds.is_empty() || !self.lacked_time() {
+            return None;
+        }
+        let why = format!("no seed drew these faults of the profile: {}", kinds.join(", "));
+        self.weigh_gap(Topic::Fault, ALL_FAULTS, Absence::Rare, &why)
+    }
+
     /// Weighs a thing that never happened. No other code decides whether a gap prevents a pass.
     fn weigh_gap(&self, topic: Topic, name: &str, absence: Absence, why: &str) -> Option<Gap> {
         let tested_nothing = matches!(topic, Topic::Fault | Topic::Rate | Topic::Step) && !self.has_any_fault();
-        let lacked_time = self.is_out_of_budget && self.runs < ENOUGH_SEEDS;
+        let lacked_time = self.lacked_time();
         let prevents_pass = match absence {
-            Absence::Normal => return None,
+            Absence::Normal | Absence::Undrawn => return None,
             Absence::Notable => false,
             Absence::Rare | Absence::Missed => tested_nothing || lacked_time || self.runs >= ENOUGH_SEEDS,
             Absence::Certain => true,
@@ -406,6 +425,8 @@ impl Scope {
                 gaps.extend(self.weigh_gap(topic, name, item.absence, why));
             }
         }
+
+        gaps.extend(self.undrawn_faults());
 
         // If no random fault happened at all, one gap stands for those of the single kinds, except for worse ones.
         if self.total(Topic::Fault) == Some(0)
@@ -469,6 +490,13 @@ mod tests {
             assert!(out_of_budget(1, absence).earns_pass());
         }
         assert!(out_of_budget(0, Absence::Notable).earns_pass());
+
+        for (count, is_out_of_budget, is_pass) in [(0, true, false), (1, true, true), (0, false, true)] {
+            let mut scope = Scope { runs: 1, is_out_of_budget, ..Scope::default() };
+            scope.add(Topic::Fault, "crash", Item::counted(1));
+            scope.add(Topic::Fault, "pause", Item::counted(count).if_absent(Absence::Undrawn, ""));
+            assert_eq!((scope.earns_pass(), scope.gaps().is_empty()), (is_pass, is_pass));
+        }
     }
 
     #[test]

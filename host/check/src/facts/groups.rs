@@ -68,6 +68,10 @@ impl<'a> FactGroup<'a> {
         for life in &forced_starts {
             rescues.push(Rescue { moment: life.began, machine: life.machine, kind: RescueKind::ForcedMembers });
         }
+        for life in lives(&steps) {
+            let kind = life.tap_limit.map(RescueKind::TapGivesUp);
+            rescues.extend(kind.map(|kind| Rescue { moment: life.began, machine: life.machine, kind }));
+        }
         if has_twins {
             rescues.extend(rescues::behind_twins(facts, &steps));
         }

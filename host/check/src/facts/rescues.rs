@@ -9,7 +9,7 @@ use super::step::{FactStep, Life, lives};
 use raftbox_abi::note::Role;
 use raftbox_event::{EventNumber, NodeId, printable};
 use raftbox_observe::EventRef;
-use raftbox_observe::facts::{Change, RaftFact, ids, kind_of};
+use raftbox_observe::facts::{Change, RaftFact, TapLimit, ids, kind_of};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -33,6 +33,8 @@ pub(crate) enum RescueKind {
     StartsOver(String),
     /// The server has the ID of a node that runs on another machine. That is a mistake, which no key allows.
     SharesId { id: String, other_machine: NodeId },
+    /// The tap of the server stops reporting. That is a limit of raftbox, so the file must do without the tap.
+    TapGivesUp(TapLimit),
 }
 
 impl Rescue {
@@ -61,6 +63,7 @@ impl fmt::Display for Rescue {
             RescueKind::SharesId { id, other_machine } => {
                 format!("starts the node {id}, which runs on S{other_machine}")
             }
+            RescueKind::TapGivesUp(limit) => format!("has a tap that needs {}", limit.remedy()),
         };
         write!(f, "S{} {}", self.machine, printable(&action))
     }

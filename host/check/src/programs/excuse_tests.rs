@@ -225,7 +225,7 @@ fn supervised(restarted: &[NodeId]) -> Programs {
     let rules = ExitRules { expected, has_clients: true, has_random_faults: false };
     Programs::new(vec![0; 2], Logs::new(2, Vec::new()), Some(60_000_000..70_000_000))
         .with_starts(Starts::new(BTreeMap::new(), restarted.into(), None))
-        .with_exits(rules, None, Latencies { packet: 1_000, sync: 1_000 })
+        .with_exits(rules, None, Latencies { packet: 1_000, sync: 1_000, bandwidth: 0 })
 }
 
 /// Returns the result of `programs-end-well`. A run without a result has none, whatever was excused in it.
@@ -343,8 +343,8 @@ fn a_server_cannot_switch_the_rules_of_raft_off() {
         (format!("{first}; boot; {first}"), "", true),
         (format!("{first}; @raft ? 1 override call=Recover caller=a.go:4"), "S1 calls Recover at a.go:4.", true),
         (format!("{first}; @raft ? 1 override"), "S1 prints `@raft ? 1 override`", true),
-        (format!("{first}; @raft ?1 1 override cause=ids"), "S1 prints", true),
-        (format!("{first} tap=a; @raft ?1 1 override cause=ids"), "", true),
+        (format!("{first}; @raft ?1 1 override cause=ids"), "S1 ", false),
+        (format!("{first} tap=a; @raft ?1 1 override cause=ids"), "S1 has a tap that needs IDs", false),
         (format!("{first}; boot; {forced}"), "S1 restarts with members", true),
         (format!("{first}; {}", start("?2", 1, 0)), "S1 starts the node 1 again", true),
         (format!("S2 {first}; {first}; S2 @raft ?1 1 leader term=2"), "S1 starts the node 1, which runs on S2", false),

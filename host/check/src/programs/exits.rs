@@ -439,8 +439,9 @@ impl Exits {
             self.failures.extend(self.starts.missed_start(now, has_roles));
         }
 
-        let is_raft_running = has_roles && (1..=SERVERS_MAX).any(|node| self.is_running(node));
-        self.remaining_doubt = self.doubts.remaining(run.startup, &run.members.roster, &self.failures, is_raft_running);
+        let has_running_server = (1..=SERVERS_MAX).any(|node| self.is_running(node));
+        self.remaining_doubt =
+            self.doubts.remaining(run.startup, &run.members.roster, &self.failures, has_running_server);
     }
 
     fn have_clients_started(&self) -> bool {

@@ -44,7 +44,7 @@ pub(super) enum Doubt {
     /// A server has exited with code 0, although the run still needed it.
     Quits,
     /// A server has exited with code 0 in a cluster without clients and random faults. That is the ordinary end of a
-    /// job, unless it leaves a Raft cluster behind.
+    /// job, unless it leaves other servers behind.
     Finishes,
     /// An exit was excused. The server must still run at some time.
     MustRun,
@@ -69,13 +69,13 @@ impl Doubts {
     }
 
     /// Describes the first doubt that remains at the end of the run. The `failures` are reported anyway, so their
-    /// servers are left out. `is_raft_running` says whether the logs name roles, and a server still runs.
+    /// servers are left out. `has_running_server` says whether any server still runs.
     pub(super) fn remaining(
         &self,
         startup: &Startup,
         roster: &Roster,
         failures: &[Breach],
-        is_raft_running: bool,
+        has_running_server: bool,
     ) -> Option<String> {
         const REMEDY: &str = "if you expect this exit, list its code or a part of its line in `exits` of [program]";
         self.0.iter().find_map(|(&(doubt, node), exit)| {
@@ -84,7 +84,7 @@ impl Doubts {
             let exit = &exit.sentence;
             match doubt {
                 _ if has_failed => None,
-                Doubt::Finishes if !is_raft_running => None,
+                Doubt::Finishes if !has_running_server => None,
                 Doubt::Quits | Doubt::Finishes => Some(format!("a server has quit: {exit}; {REMEDY}")),
                 Doubt::MustRun if is_member && !startup.has_run(node) => {
                     Some(format!("a server never gets beyond its start: {exit}"))

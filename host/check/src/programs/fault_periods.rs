@@ -13,11 +13,13 @@
 //! No event says that a link or a disk is slow. So a packet or a sync counts as a fault while it is overdue. A server
 //! that has exited is a fault for the others, but not for itself: one exit must not excuse the next.
 
-use raftbox_event::{Effect, Event, Input, Lever, MessageName, Micros, NodeId, Operation, Work, is_server};
+use raftbox_event::{Effect, Endpoint, Event, Input, Lever, MessageName, Micros, NodeId, Operation, Work, is_server};
 use raftbox_observe::Observed;
 use raftbox_observe::links::Cuts;
 use raftbox_observe::roster::Roster;
 use std::collections::{BTreeMap, BTreeSet};
+
+const SECOND: Micros = 1_000_000;
 
 /// The longest times that the network and the disks take without a fault.
 #[derive(Clone, Copy, Debug, Default)]
@@ -26,6 +28,8 @@ pub struct Latencies {
     pub packet: Micros,
     /// From the start of a sync to its end.
     pub sync: Micros,
+    /// The bytes that a link carries in a second, or 0 without a limit. A packet waits for the earlier ones.
+    pub bandwidth: u64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -38,6 +42,8 @@ pub(super) struct FaultPeriods {
     stalled: BTreeSet<(NodeId, Work)>,
     /// The time at which each packet in the network is due.
     packets: BTreeMap<MessageName, Micros>,
+    /// The time until which each link transmits earlier packets.
+    busy_until: BTreeMap<(Endpoint, Endpoint), Micros>,
     /// The time at which each pending sync is due.
     syncs: BTreeMap<(NodeId, u64), Micros>,
     /// The servers that have exited, each with the time of its next start. That is `None` while it is down.
@@ -138,8 +144,9 @@ impl FaultPeriods {
 
     fn apply_effect(&mut self, now: Micros, effect: &Effect<'_>) {
         match *effect {
-            Effect::Sent { message, .. } => {
-                self.packets.insert(message, now.saturating_add(self.latencies.packet));
+            Effect::Sent { message, bytes, .. } => {
+                let departure = self.transmit(now, message, bytes.len() as u64);
+                self.packets.insert(message, departure.saturating_add(self.latencies.packet));
             }
             Effect::Sync { node, sync, .. } | Effect::SyncFile { node, sync, .. } if is_server(node) => {
                 self.syncs.insert((node, sync), now.saturating_add(self.latencies.sync));
@@ -149,6 +156,14 @@ impl FaultPeriods {
             }
             _ => {}
         }
+    }
+
+    /// Puts a packet behind the earlier ones on its link. Returns the time at which its last byte leaves.
+    fn transmit(&mut self, now: Micros, message: MessageName, size: u64) -> Micros {
+        let Some(duration) = (size * SECOND).checked_div(self.latencies.bandwidth) else { return now };
+        let busy_until = self.busy_until.entry((message.from, message.to)).or_default();
+        *busy_until = now.max(*busy_until).saturating_add(duration);
+        *busy_until
     }
 
     /// Whether a fault can explain an exit of the server `node` at the time `now`.
@@ -167,5 +182,25 @@ impl FaultPeriods {
             .iter()
             .any(|(&peer, restarted_at)| peer != node && is_member(peer) && restarted_at.is_none_or(is_recent));
         has_lasting_fault || misses_peer || self.last_fault_at.is_some_and(is_recent)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_packet_that_waits_for_a_narrow_link_is_not_overdue() {
+        // Each of two packets takes 100 ms on the narrow link.
+        let due_times = |bandwidth| {
+            let mut periods = FaultPeriods::new(Latencies { packet: 1_000, sync: 0, bandwidth });
+            for number in 0..2 {
+                let message = MessageName { from: Endpoint::Node(1), to: Endpoint::Node(2), n: number };
+                periods.apply_effect(5_000, &Effect::Sent { message, operation: 0, bytes: &[0; 100] });
+            }
+            Vec::from_iter(periods.packets.into_values())
+        };
+        assert_eq!(due_times(0), [6_000, 6_000]);
+        assert_eq!(due_times(1_000), [106_000, 206_000]);
     }
 }

@@ -9,7 +9,7 @@
 
 use super::{JudgedHistory, LIVENESS, LOG_RULES, MEMBER_CATCHES_UP, PROGRAMS, Programs};
 use crate::excuse::{ExcuseReason, Excuses};
-use crate::facts::{self, JudgedFacts, Rescue, RescueKind};
+use crate::facts::{self, JudgedFacts, RescueKind};
 use crate::{Breach, Caveat, Excuse, Missing, Ruling, Status, add_ruling};
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use raftbox_observe::members::NodeSet;
@@ -116,18 +116,19 @@ impl Programs {
         if self.excuses.need_no_evidence {
             return None;
         }
-        let is_mistake = |rescue: &Rescue| matches!(rescue.kind, RescueKind::SharesId { .. });
-        let mut rescues = self.judged_facts().rescues.iter();
-        let rescue = rescues.find(|rescue| is_mistake(rescue) || !self.rescuers.contains(&rescue.machine))?;
-
-        let reason = if is_mistake(rescue) {
-            format!("{rescue}, so most rules of Raft are off; give each server its own ID, or another `group`")
-        } else {
-            format!(
+        let reason = self.judged_facts().rescues.iter().find_map(|rescue| match rescue.kind {
+            RescueKind::SharesId { .. } => Some(format!(
+                "{rescue}, so most rules of Raft are off; give each server its own ID, or another `group`"
+            )),
+            RescueKind::TapGivesUp(_) => {
+                Some(format!("{rescue}, so most rules of Raft are off; change that, or set `tap = false` in [program]"))
+            }
+            _ if self.rescuers.contains(&rescue.machine) => None,
+            _ => Some(format!(
                 "{rescue}. This rescue can lose committed entries, and switches most rules of Raft off; \
                  if you intend it, set `rescue = true` in [program]"
-            )
-        };
+            )),
+        })?;
         Some(Ruling::new(facts::NAME, Status::Unknown(reason)))
     }
 

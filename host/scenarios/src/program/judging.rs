@@ -182,7 +182,7 @@ impl Scenario {
         let link = network.link.iter().map(|link| link.latency.high.0).fold(network.latency.high.0, u64::max);
         let reordering = if network.reorder.is_never() { 0 } else { network.reorder_delay.high.0 };
         let sync = (1..=self.nodes).map(|node| self.disk.of(node).0.high.0).max().unwrap_or_default();
-        Latencies { packet: 2 * link + reordering, sync: 2 * sync }
+        Latencies { packet: 2 * link + reordering, sync: 2 * sync, bandwidth: network.bandwidth.0 }
     }
 
     /// Describes the operator, which sends the requests that change the members, to the checkers.

@@ -198,7 +198,7 @@ impl Runner<'_, '_> {
             artifacts::write(folder, &batch.failures(), environment, err)?;
         }
 
-        if results.len() > 1 {
+        if plan.jobs.len() > 1 {
             let is_text = plan.requests().all(Request::is_text);
             totals::print(&results, plan.jobs.len(), exit_code, if is_text { out } else { err })?;
         }

@@ -306,8 +306,14 @@ impl Scope {
                 None if is_lever && effective_starts.is_empty() => Diagnosis::from_run(kind, starts, why_missed),
                 None => Diagnosis::from_run(kind, starts, why_idle.or(why_missed)),
             };
-            let absence = if is_required { diagnosis.absence } else { Absence::Normal };
-            self.add(Topic::Fault, kind.key(), Item::counted(count).if_absent(absence, &diagnosis.message));
+            let item = if is_required {
+                Item::counted(count).if_absent(diagnosis.absence, &diagnosis.message)
+            } else if starts.is_empty() && can_have_effect && obstacle.is_none() {
+                Item::counted(count).if_absent(Absence::Undrawn, "")
+            } else {
+                Item::counted(count)
+            };
+            self.add(Topic::Fault, kind.key(), item);
 
             if count == 0
                 && effective_starts.is_empty()

@@ -67,30 +67,32 @@ pub(super) fn share_flags(users_request: &Request, kept: &mut Request) {
     kept.execution.jobs = execution.jobs.clone();
     kept.execution.twice |= execution.twice;
     kept.execution.reports = execution.reports.clone();
+    kept.execution.ledger.clone_from(&execution.ledger);
+    kept.execution.cover.clone_from(&execution.cover);
 
-    if !kept.runs.subject.has_test_sources() {
-        kept.outputs.quiet = outputs.quiet;
-        kept.outputs.paths = outputs.paths.clone();
-        kept.outputs.bug_report = outputs.bug_report.clone();
+    // The kept file can be the first failure, so it gets each file of a failure that it can write.
+    if kept.runs.subject.has_test_sources() {
+        kept.outputs.save_files.clone_from(&outputs.save_files);
+        kept.outputs.shrink.svg.clone_from(&outputs.shrink.svg);
+        return;
+    }
+    kept.outputs.quiet = outputs.quiet;
+    kept.outputs.paths = outputs.paths.clone();
+    kept.outputs.bug_report = outputs.bug_report.clone();
+    if let Subject::Cluster(_) = kept.runs.subject {
+        kept.outputs.save_files.clone_from(&outputs.save_files);
+        kept.outputs.shrunk_cluster.clone_from(&outputs.shrunk_cluster);
+        kept.outputs.harm.clone_from(&outputs.harm);
     }
 }
 
 /// Returns the flags that a folder of kept files ignores, as text. A file that they would not write is an error.
 pub(super) fn unshared_flags(users_request: &Request) -> Result<String, Error> {
     let Request { runs, execution, outputs } = users_request;
-    let unwritten_files = [
-        ("--ledger", &execution.ledger),
-        ("--cover", &execution.cover),
-        ("--pack", &execution.pack),
-        ("--data", &outputs.measuring.data),
-        ("--plot", &outputs.measuring.plot),
-        ("--save-files", &outputs.save_files),
-        ("--shrink", &outputs.shrunk_cluster),
-        ("--svg", &outputs.shrink.svg),
-        ("--harm", &outputs.harm),
-    ];
+    let unwritten_files =
+        [("--pack", &execution.pack), ("--data", &outputs.measuring.data), ("--plot", &outputs.measuring.plot)];
     if let Some((flag, _)) = unwritten_files.iter().find(|(_, file)| file.is_some()) {
-        return Err(wrong(format!("{flag} does not apply to a folder of kept files; name the files instead")));
+        return Err(wrong(format!("{flag} does not apply to a folder of kept files; name one of them instead")));
     }
 
     let mut flags = String::new();
