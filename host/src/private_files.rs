@@ -6,8 +6,8 @@
 
 use crate::gitignore::{self, IgnoreRules};
 use raftbox_programs::Disk;
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -42,6 +42,26 @@ pub(crate) fn withheld_from(disk: &Disk) -> Disk {
 pub(crate) fn is_private(project_folder: &Path, path: &Path) -> io::Result<bool> {
     let steps = gitignore::steps_from(project_folder, path)?;
     Ok(steps.iter().filter_map(|step| step.file_name()).any(is_hidden) || gitignore::is_ignored(project_folder, path)?)
+}
+
+/// Returns the private paths among the entries of some folders. The content of a private folder is private too, unless
+/// it is one of the `mounts`, such as the output of a build script.
+pub(crate) fn select(entries: &BTreeSet<PathBuf>, mounts: &[&Path]) -> BTreeSet<PathBuf> {
+    let mut rules = BTreeMap::new();
+    let mut private = BTreeSet::<PathBuf>::new();
+
+    // A folder sorts before its entries.
+    for path in entries {
+        let (Some(folder), Some(name)) = (path.parent(), path.file_name()) else { continue };
+        let is_in_private_folder = private.contains(folder) && !mounts.contains(&folder);
+
+        // If the rules cannot be read, any file may be ignored.
+        let rules = rules.entry(folder).or_insert_with(|| IgnoreRules::of_folder(folder).ok());
+        if is_in_private_folder || is_hidden(name) || rules.as_ref().is_none_or(|rules| rules.ignores(name)) {
+            private.insert(path.clone());
+        }
+    }
+    private
 }
 
 fn is_hidden(name: &OsStr) -> bool {

@@ -17,6 +17,7 @@
 //! | `search` | sums up the programs of a seed, for a search over many seeds |
 //! | `shrink` | finds the interruptions that a failure needs |
 //! | `needs` | finds the unusual parts of a schedule that a failure needs |
+//! | `private_inputs` | finds the variables and the hidden or ignored files that a failure needs |
 //! | `go` | runs each Go test alone |
 //! | `go_output` | finds the failed Go tests in their output |
 //! | `count` | counts the tests that ran, for the scope |
@@ -44,6 +45,7 @@ mod keep;
 mod kept_test;
 mod lab;
 mod needs;
+mod private_inputs;
 mod raft;
 mod runner;
 mod search;
@@ -59,5 +61,6 @@ pub(crate) use keep::KeptSchedule;
 #[cfg(feature = "cli")]
 pub(crate) use kept_test::KeptTest;
 pub(crate) use needs::FailureCondition;
+pub(crate) use private_inputs::{PrivateInput, Trials};
 pub(crate) use runner::{Compiled, RunObserver, Runner};
 pub(crate) use shrink::ShrunkFailure;

@@ -217,3 +217,44 @@ fn a_test_sees_a_private_file_but_has_no_result_if_it_fails_without_it_in_a_pack
     folder.command("test @t.wasm --dir @ --pack @t.pack");
     assert_eq!(folder.command("test @t.pack --seeds 0..2").1, 1);
 }
+
+#[test]
+#[cfg(unix)]
+fn a_repetition_names_the_private_file_that_it_lacks() {
+    // Other tests have the same current folder, so the last failure needs a cache of its own.
+    let (folder, outputs) = (project(), Folder::new());
+    let environment = raftbox::cli::Environment { cache: Some(outputs.path("cache").into()), ..environment() };
+    let run = |line: &str| {
+        let line = line.replace('@', &folder.path("")).replace('%', &outputs.path(""));
+        let (out, err, code) = brief_streams(&environment, &Vec::from_iter(line.split(' ')));
+        (out + &err, code)
+    };
+    // The script gets a `raftbox` that ends with this code.
+    let run_script = |code: u8| {
+        let script = format!("raftbox() {{ return {code}; }}\n{}", outputs.read("needs/repeat.sh"));
+        let output = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
+        (String::from_utf8(output.stderr).unwrap(), output.status.code().unwrap())
+    };
+
+    // This failure reads the file, but does not need it.
+    let reader = with_file("conf/a.key", 0, "unreachable");
+    folder.write("t.wasm", module(&reader.replace("(call $exit (local.get $errno))", "unreachable")));
+    assert_eq!(run("test @t.wasm --dir @ --seeds 0 --artifacts %plain").1, 1);
+    assert_eq!(outputs.read("plain/repeat.sh").lines().count(), 3);
+
+    folder.write("t.wasm", module(&reader.replace("(call $exit (local.get $errno))", "(return)")));
+    assert_eq!(run("test @t.wasm --dir @ --seeds 0 --artifacts %needs").1, 1);
+    assert!(!outputs.read("needs/repeat.sh").contains(SECRET.trim()));
+    assert_eq!(run_script(0), (String::new(), 0));
+    let (said, code) = run("replay");
+    assert!(code == 1 && !said.contains("the failure needs"), "{said}");
+
+    fs::remove_file(folder.path("conf/a.key")).unwrap();
+    let names_file = |said: &str| said.contains("conf/a.key, which does not exist here");
+    let (said, code) = run("replay");
+    assert!(code == 3 && names_file(&said) && !said.contains("Changed code"), "{said}");
+    for (code_of_command, expected) in [(0, 3), (1, 1)] {
+        let (said, code) = run_script(code_of_command);
+        assert!(code == expected && names_file(&said), "{said}");
+    }
+}

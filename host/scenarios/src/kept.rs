@@ -48,6 +48,12 @@ pub struct Kept {
     /// For Go tests: The subtests that must run; without this key, no subtest may be skipped.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub must_run: Vec<String>,
+    /// For tests: The variables of the shell that the failure needs. If one is unset or empty, a pass is no result.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub needs_env: Vec<String>,
+    /// For tests: The hidden or ignored files that the failure needs. If one is missing, a pass is no result.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub needs_files: Vec<String>,
     /// The value of `--guest`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guest: Option<String>,
@@ -182,11 +188,14 @@ impl Kept {
             test: self.test.clone(),
             folder: self.folder.clone(),
             must_run: self.must_run.clone(),
+            needs_env: self.needs_env.clone(),
+            needs_files: self.needs_files.clone(),
             schedule: self.schedule.clone(),
             ..Self::default()
         };
         if *self != keys_of_tests {
-            let what = "a test has only the keys `property`, `seeds`, `test`, `folder`, `must_run` and `schedule`";
+            let what = "a test has only the keys `property`, `seeds`, `test`, `folder`, `must_run`, `needs_env`, \
+                `needs_files` and `schedule`";
             return wrong_key("test", what);
         }
         Ok(())
@@ -198,6 +207,12 @@ impl Kept {
         }
         if !self.must_run.is_empty() {
             return wrong_key("must_run", "only a Go test has subtests");
+        }
+        if !self.needs_env.is_empty() {
+            return wrong_key("needs_env", "only a test has `needs_env`; a cluster file names variables in `pass_env`");
+        }
+        if !self.needs_files.is_empty() {
+            return wrong_key("needs_files", "only a test has `needs_files`; a cluster file names files in `files`");
         }
         if !self.schedule.is_empty() {
             return wrong_key("schedule", "only a test has a `schedule`; a cluster takes these keys in `set`");
@@ -239,6 +254,8 @@ mod tests {
             ("cluster = 'c.toml'", "test = ['go', 'test']\nschedule.interupt = '1/2'", 5, "available: interrupt"),
             ("cluster = 'c.toml'", "test = ['go', 'test']\nmust_run = ['q/a']", 5, "no subtest of p"),
             ("seeds = 3", "seeds = 3\nmust_run = ['p/a']", 4, "only a Go test"),
+            ("seeds = 3", "seeds = 3\nneeds_env = ['A']", 4, "only a test"),
+            ("seeds = 3", "seeds = 3\nneeds_files = ['.env']", 4, "only a test"),
             ("[kept]", "nodes = 3\n[kept]", 5, "exactly one"),
             ("[kept.situation]", "[disk]\n[kept.situation]", 1, "must follow"),
         ] {

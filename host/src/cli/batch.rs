@@ -48,7 +48,7 @@ impl Batch {
         Self {
             earlier_suites: results.suites.len(),
             kept_file: kept_file.map(|file| file.path.to_string_lossy().into_owned()),
-            kept_test: kept_file.map(|file| KeptTest::of(&file.kept)),
+            kept_test: kept_file.map(KeptTest::of),
             ..self.clone()
         }
     }

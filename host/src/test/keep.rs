@@ -8,6 +8,7 @@
 //! This file proposes some overrides. `Sampler` runs seeds under each, and measures the failure rate of the best.
 
 use super::needs::FailureCondition;
+use super::private_inputs::{PrivateInput, Trials};
 use super::runner::{Isolation, Runner};
 use raftbox_event::units::Span;
 use raftbox_programs::Schedule;
@@ -32,6 +33,8 @@ pub(crate) struct KeptSchedule {
     pub(crate) filter: Vec<String>,
     /// The value of the key `must_run`.
     pub(crate) must_run: Vec<String>,
+    /// The private inputs without which the file would miss the bug.
+    pub(crate) inputs: Vec<PrivateInput>,
 }
 
 impl Runner {
@@ -56,11 +59,21 @@ impl Runner {
 
         let must_run = runner.find_needed_subtests(test, seed)?;
 
+        let interrupted = limits.interrupted;
         let create_worker =
             || -> RunSeed<'_, Overrides> { Box::new(|overrides, seed| runner.sample(test, overrides, seed)) };
         Sampler::with(limits, &create_worker, |sampler| {
             let Some(best) = sampler.choose(self.candidates(test, seed)?)? else { return Ok(None) };
-            Ok(Some(KeptSchedule { measured: sampler.measure(best)?, filter, must_run }))
+            let measured = sampler.measure(best)?;
+
+            // The seeds of the file miss the bug by chance in up to 1 % of all cases, so twice as many are tried.
+            let mut inputs = Vec::new();
+            if let (Some(seed), Some(count)) = (measured.rate.first_failing_seed, measured.rate.seeds_needed()) {
+                let overrides = &measured.candidate;
+                let trials = Trials { test, overrides, seed, other_seeds: 0..2 * count, interrupted };
+                inputs = runner.find_private_inputs(&trials)?;
+            }
+            Ok(Some(KeptSchedule { measured, filter, must_run, inputs }))
         })
     }
 
@@ -118,7 +131,7 @@ impl Runner {
 
     /// Runs one seed under these overrides, and reports whether `test` fails.
     fn sample(&self, test: &str, overrides: &Overrides, seed: u64) -> Result<Sample, Abort> {
-        let judged = self.run_with_overrides(seed, overrides)?;
+        let judged = self.run_with_overrides(seed, overrides, &self.settings())?;
         let result = if judged.failures.iter().any(|failure| failure.property == test) {
             SampleResult::Fails(Witness::default())
         } else if judged.failures.is_empty() {

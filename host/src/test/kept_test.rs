@@ -11,12 +11,16 @@
 //! T/a passes, T/b is skipped        no result            no result
 //! T/a passes, T/b does not exist    no result            pass
 //! ```
+//!
+//! A test can also pass because this machine lacks a variable or a file that its failure needs. That is no result too.
 
 use super::count;
+use super::private_inputs::PrivateInput;
 use super::runner::{JudgedRun, Runner};
+use crate::kept::KeptFile;
+use crate::paths::{folder_of, shortest_form};
 use crate::test_binary::Language;
 use raftbox_event::printable;
-use raftbox_scenario::kept::Kept;
 use raftbox_sim::engine::Abort;
 use raftbox_toolchain::go::harness::{self, TestResult};
 use raftbox_tools::scope::{Absence, Item, Scope, Topic};
@@ -31,11 +35,30 @@ pub(crate) struct KeptTest {
     pub(crate) name: String,
     /// The subtests that must run. If there are none, no subtest may be skipped.
     must_run: Vec<String>,
+    /// The private inputs that its failure needs, and that this machine lacks.
+    missing_inputs: Vec<PrivateInput>,
 }
 
 impl KeptTest {
-    pub(crate) fn of(kept: &Kept) -> Self {
-        Self { name: kept.property.clone(), must_run: kept.must_run.clone() }
+    pub(crate) fn of(KeptFile { path, kept, .. }: &KeptFile) -> Self {
+        let variables = kept.needs_env.iter().cloned().map(PrivateInput::Variable);
+        let files = kept.needs_files.iter().map(|file| PrivateInput::File(shortest_form(&folder_of(path).join(file))));
+        let missing_inputs = variables.chain(files).filter(PrivateInput::is_missing).collect();
+        Self { name: kept.property.clone(), must_run: kept.must_run.clone(), missing_inputs }
+    }
+
+    /// Returns the items that keep a seed from passing without an input that the failure needs.
+    pub(super) fn scope_of_inputs(&self) -> Scope {
+        let mut scope = Scope::default();
+        for input in &self.missing_inputs {
+            let (name, key) = match input {
+                PrivateInput::Variable(name) => (format!("the variable {name}"), "needs_env"),
+                PrivateInput::File(path) => (format!("the file {}", path.display()), "needs_files"),
+            };
+            let why = format!("{}; provide it, or correct `{key}` in the kept file", input.describe_absence());
+            scope.add(Topic::Reached, &name, Item::counted(0).if_absent(Absence::Certain, why));
+        }
+        scope
     }
 
     /// Returns the scope of a seed of a Go program.
@@ -164,7 +187,7 @@ mod tests {
             (&["PASS:T2"], [true, true]),
         ] {
             let passes = |must_run| {
-                let kept = KeptTest { name: "T".into(), must_run };
+                let kept = KeptTest { name: "T".into(), must_run, missing_inputs: Vec::new() };
                 let mut scope = Scope::default();
                 seeds.iter().for_each(|seed| scope.merge(&kept.scope(&results(seed))));
                 scope.earns_pass()

@@ -231,10 +231,15 @@ impl Runner {
     }
 
     /// Runs a seed with other overrides than the user's.
-    pub(super) fn run_with_overrides(&self, seed: u64, overrides: &Overrides) -> Result<JudgedRun, Abort> {
+    pub(super) fn run_with_overrides(
+        &self,
+        seed: u64,
+        overrides: &Overrides,
+        settings: &Settings,
+    ) -> Result<JudgedRun, Abort> {
         let schedule = Schedule::for_test(seed).with_overrides(overrides);
         let interrupt = interrupt::InterruptOptions { choice: overrides.interrupt.clone(), ..Default::default() };
-        let settings = &Settings { interrupt, ..self.settings() };
+        let settings = &Settings { interrupt, ..settings.clone() };
         match &self.lab_field_names {
             Some(field_names) => self.run_with_schedule(schedule, &mut LabJudge::new(field_names), seed, settings),
             None => self.run_with_schedule(schedule, &mut OutputJudge, seed, settings),

@@ -187,6 +187,9 @@ impl OutcomeBuilder {
         let outcome = &mut self.outcome;
         let seed = outcome.seed;
         outcome.tally.recorded.merge(&runner.scope_of_kept_test(seed, &judged)?);
+        if let Some(kept_test) = &runner.kept_test {
+            outcome.tally.recorded.merge(&kept_test.scope_of_inputs());
+        }
         let JudgedRun { run, census, failures, lab_report, .. } = judged;
 
         // With the rotation, the order of the programs counts, and two equal digests do not cancel out.

@@ -88,6 +88,8 @@ pub struct Disk {
     source: Option<Arc<Recording>>,
     /// Selects the real files that programs do not see. A recording has its own list of them.
     filter: Option<Filter>,
+    /// Whether the entries that the filter selects count as missing, so that nobody learns their names.
+    drops_withheld: bool,
     /// The answers so far, if the disk records them.
     answers: Option<Arc<Mutex<Recording>>>,
     /// The files that were read, and the folders that were listed.
@@ -128,9 +130,20 @@ impl Disk {
         Self { filter: Some(Filter(Arc::new(is_withheld))), ..self.with_same_files() }
     }
 
+    /// Returns a disk as it would be if the real folders lacked each name that `is_missing` selects.
+    #[must_use]
+    pub fn without(&self, is_missing: impl Fn(&Path, &str) -> bool + Send + Sync + 'static) -> Self {
+        Self { drops_withheld: true, ..self.withholding(move |folder, name| Ok(is_missing(folder, name))) }
+    }
+
     /// Returns a disk that shares no answers, uses or errors with this one.
     fn with_same_files(&self) -> Self {
-        Self { source: self.source.clone(), filter: self.filter.clone(), ..Self::default() }
+        Self {
+            source: self.source.clone(),
+            filter: self.filter.clone(),
+            drops_withheld: self.drops_withheld,
+            ..Self::default()
+        }
     }
 
     /// Returns its present answers to some questions.
@@ -256,7 +269,7 @@ impl Disk {
 
     /// Returns the names that a folder has too, and that programs do not see.
     pub(super) fn withheld_names(&self, folder: &Path) -> Vec<String> {
-        if self.filter.is_none() && self.source.is_none() {
+        if (self.filter.is_none() || self.drops_withheld) && self.source.is_none() {
             return Vec::new();
         }
         self.answer(

@@ -25,29 +25,34 @@ pub(crate) fn with_flags(
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     if !matches!(failure.runs.subject, Subject::Scenario(_) | Subject::Link { .. }) {
-        return request(&subject_flags::parse("raftbox replay", failure.runs.clone(), flags)?, environment, out, err);
+        let parsed = subject_flags::parse("raftbox replay", failure.runs.clone(), flags)?;
+        return request(failure, &parsed, environment, out, err);
     }
 
     let args = subject_flags::parse_run(flags)?.repeating(&failure.runs)?;
     let runs = args.runs();
-    compare_with_last_run(&runs, environment, out, err, |out, err| execute::run_or_search(args, environment, out, err))
+    compare_with_last_run(failure, &runs, environment, out, err, |out, err| {
+        execute::run_or_search(args, environment, out, err)
+    })
 }
 
 /// Runs the request that repeats the last failure.
 pub(crate) fn request(
+    failure: &LastFailure,
     request: &Request,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    compare_with_last_run(&request.runs, environment, out, err, |out, err| {
+    compare_with_last_run(failure, &request.runs, environment, out, err, |out, err| {
         execute::search(request, environment, out, err)
     })
 }
 
 /// Prints the command of a repetition, and calls `repeat`. After an edit of a cluster, it says where the events first
-/// differ.
+/// differ. A pass without an input that the failure needs is no result.
 fn compare_with_last_run(
+    failure: &LastFailure,
     runs: &Runs,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
@@ -70,7 +75,15 @@ fn compare_with_last_run(
         last_events::compare(&earlier_events, &built.nodes, &header, environment, err)?;
     }
 
+    let missing_inputs = failure.describe_missing_inputs();
+    for missing in &missing_inputs {
+        writeln!(err, "warning: {missing}")?;
+    }
     if exit_code == exit_code::SUCCESS {
+        if !missing_inputs.is_empty() {
+            writeln!(err, "no result: this pass does not show that the bug is fixed")?;
+            return Ok(exit_code::NO_RESULT);
+        }
         writeln!(err, "note: {PASSES_NOW}")?;
     }
     Ok(exit_code)

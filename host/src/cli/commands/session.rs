@@ -25,7 +25,7 @@ use crate::cli::work::{self, last_failure, saved_files, seeds, shrink_test};
 use crate::environment::{ENDS_SEEDS, Environment, quoted};
 use crate::subject::Subject;
 use crate::test::judge::WHOLE_PROGRAM;
-use crate::test::{Binary, Compiled, Language, RunObserver, Runner, Scheduling, count};
+use crate::test::{Binary, Compiled, Language, RunObserver, Runner, Scheduling, Trials, count};
 use crate::tool::Tool;
 use crate::{Error, Summary, pack};
 use raftbox_course::Report as LabReport;
@@ -38,6 +38,7 @@ use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::hunt::{DETERMINISM, Outcome};
+use raftbox_tools::keep::Stop;
 use raftbox_tools::scope::{Absence, Item, Topic};
 use raftbox_tools::search::About;
 use std::collections::BTreeSet;
@@ -225,7 +226,10 @@ impl<'a> Session<'a> {
             annotation::print(&summary, &|cause| Location::in_test(&cause.first, &runner.binary), err)?;
         }
 
-        self.first_failure = self.first_failure.take().or_else(|| self.last_failure_of(runner, subject, &summary));
+        if self.first_failure.is_none() {
+            self.first_failure = self.last_failure_of(runner, subject, &summary);
+            results.push(self.first_failure.as_mut().map_or(Ok(()), |failure| add_private_inputs(failure, runner)));
+        }
         self.deferred_results.extend(results);
         self.summaries.push(summary);
         Ok(())
@@ -475,6 +479,23 @@ impl<'a> Session<'a> {
         files::all_written(self.deferred_results)?;
         Ok(exit_code)
     }
+}
+
+/// Adds the variables and the hidden or ignored files that the seed of a failure needs. A signal skips that.
+fn add_private_inputs(failure: &mut LastFailure, runner: &Runner) -> Result<(), Error> {
+    let trials = Trials {
+        test: &failure.property,
+        overrides: &failure.runs.changes.scheduling.overrides,
+        seed: failure.runs.seed_range().start,
+        other_seeds: 0..0,
+        interrupted: interrupts::stop_flag(),
+    };
+    match runner.find_private_inputs(&trials) {
+        Ok(inputs) => failure.inputs = inputs,
+        Err(Stop::Interrupted) => {}
+        Err(Stop::Aborted(abort)) => return Err(abort.into()),
+    }
+    Ok(())
 }
 
 /// Writes programs into a pack, and warns of the user's data in it.

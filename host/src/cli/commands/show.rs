@@ -104,7 +104,7 @@ pub(crate) fn draw_test(
 
     let mut output = Vec::new();
     if execute::search(&request, environment, &mut DeferredErrors::new(&mut output), err)? == exit_code::SUCCESS {
-        return Err(wrong(PASSES_NOW));
+        return Err(wrong(failure.explain_pass()));
     }
     if !file.is_file() {
         err.write_all(&output)?;

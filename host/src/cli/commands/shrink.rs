@@ -54,11 +54,11 @@ pub(crate) fn run(
         if args.property.is_some() || args.out.is_some() {
             return Err(wrong("--property and --out are for clusters, and the last failure is one of a test"));
         }
-        let mut request = Request::new(failure.runs);
+        let mut request = Request::new(failure.runs.clone());
         request.outputs.shrink.shrink = true;
         request.execution.jobs = args.jobs.clone();
         request.execution.reports.verbose = args.verbose;
-        return repeat::request(&request, environment, out, err);
+        return repeat::request(&failure, &request, environment, out, err);
     }
 
     writeln!(err, "shrinking {}: {}", printable(&failure.property), failure.runs)?;

@@ -94,6 +94,7 @@ fn offer_first_failure(
             property: finding.property.clone(),
             program: None,
             kept_file: None,
+            inputs: Vec::new(),
         };
         return last_failure::remember(&failure, environment, out);
     }

@@ -123,6 +123,7 @@ mod tests {
             property: "linearizability".into(),
             program: None,
             kept_file: None,
+            inputs: Vec::new(),
         };
         for (seed, ending) in [(None, "regression test\n"), (Some(3), "keeps seed 3 (or --seed N)\n")] {
             let mut out = Vec::new();

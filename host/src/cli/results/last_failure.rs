@@ -7,6 +7,7 @@
 use super::runs::Runs;
 use crate::Summary;
 use crate::subject::Subject;
+use crate::test::PrivateInput;
 use raftbox_scenario::judgement::Failure;
 use serde::{Deserialize, Serialize};
 
@@ -42,6 +43,9 @@ pub(crate) struct LastFailure {
     pub(crate) program: Option<String>,
     /// The kept file whose search has found it.
     pub(crate) kept_file: Option<String>,
+    /// For a test: The variables of the shell and the hidden or ignored files that its seed needs to fail.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) inputs: Vec<PrivateInput>,
 }
 
 /// Returns the failure of a chosen seed. Without one, returns the example of the commonest cause, which the output has
@@ -59,13 +63,31 @@ impl LastFailure {
     pub(crate) fn of_cluster(failure: &Failure, runs: Runs) -> Option<Self> {
         failure.event?;
         let kind = if failure.breach.is_some() { FailureKind::Violation } else { FailureKind::Unexplained };
-        Some(Self { kind, runs, property: failure.property.clone(), program: None, kept_file: None })
+        Some(Self {
+            kind,
+            runs,
+            property: failure.property.clone(),
+            program: None,
+            kept_file: None,
+            inputs: Vec::new(),
+        })
     }
 
     /// Returns the record of the [`example`] of a search of these `runs`.
     pub(crate) fn of_search(summary: &Summary, runs: &Runs, chosen: Option<u64>) -> Option<Self> {
         let (seed, failure) = example(summary, chosen)?;
         Self::of_cluster(failure, runs.only(seed))
+    }
+
+    /// Returns a sentence for each input that it needs, and that is missing now.
+    pub(crate) fn describe_missing_inputs(&self) -> Vec<String> {
+        self.inputs.iter().filter(|input| input.is_missing()).map(PrivateInput::describe_absence).collect()
+    }
+
+    /// Returns the likely reason why its seed passes now.
+    pub(crate) fn explain_pass(&self) -> String {
+        let missing = self.describe_missing_inputs();
+        if missing.is_empty() { PASSES_NOW.into() } else { missing.join("; ") }
     }
 
     /// Whether `keep` can turn it into a kept file. That is impossible if it comes from one already, from a shared link

@@ -6,13 +6,12 @@
 
 use super::draft::{Draft, Ending, Keeping, RUNS_OF_OTHERS, split_off_candidate};
 use crate::Error;
-use crate::cli::results::last_failure::PASSES_NOW;
 use crate::cli::results::runs::Runs;
 use crate::cli::work::last_test::LastTest;
 use crate::cli::work::project::Project;
 use crate::paths::{folder_of, relative_path};
 use crate::subject::{Subject, join_tool_words, split_at_arguments};
-use crate::test::{KeptSchedule, Scheduling};
+use crate::test::{KeptSchedule, PrivateInput, Scheduling};
 use raftbox_scenario::kept::Kept;
 use raftbox_scenario::schedule::Overrides;
 use raftbox_tools::error::wrong;
@@ -26,7 +25,7 @@ pub(crate) fn draft(keeping: &Keeping<'_>, err: &mut dyn Write) -> Result<Ending
         return Err(wrong(format!("a kept file refers to sources in Go or Rust, and `{}` has none", failure.runs)));
     };
     if test.as_ref() != Some(&failure.property) {
-        return Err(wrong(PASSES_NOW));
+        return Err(wrong(failure.explain_pass()));
     }
 
     let project_folder = Project::find().map_or(PathBuf::from("."), |(_, folder)| folder);
@@ -37,18 +36,25 @@ pub(crate) fn draft(keeping: &Keeping<'_>, err: &mut dyn Write) -> Result<Ending
     Ending::of(found.map(|schedule| Some(draft_of(keeping, path, schedule?))))
 }
 
-fn draft_of(keeping: &Keeping<'_>, path: PathBuf, KeptSchedule { measured, filter, must_run }: KeptSchedule) -> Draft {
+fn draft_of(keeping: &Keeping<'_>, path: PathBuf, found: KeptSchedule) -> Draft {
+    let KeptSchedule { measured, filter, must_run, inputs } = found;
     let (overrides, measured) = split_off_candidate(measured);
-    let current_folder = Path::new(".");
+    let path_from_file = |target: &Path| relative_path(folder_of(&path), target).to_string_lossy().into_owned();
 
     let schedule = overrides.settings().into_iter().map(|(key, value)| (key.replace('_', "-"), value)).collect();
-    let kept = Kept {
+    let mut kept = Kept {
         test: command_with_filter(&keeping.failure.runs, &filter),
-        folder: Some(relative_path(folder_of(&path), current_folder).to_string_lossy().into_owned()),
+        folder: Some(path_from_file(Path::new("."))),
         must_run,
         schedule,
         ..Kept::default()
     };
+    for input in inputs {
+        match input {
+            PrivateInput::Variable(name) => kept.needs_env.push(name),
+            PrivateInput::File(file) => kept.needs_files.push(path_from_file(&file)),
+        }
+    }
 
     let flags = Scheduling { overrides, ..Scheduling::default() }.flags();
     let description = if flags.is_empty() { "those that the seeds draw".into() } else { flags.trim().to_owned() };

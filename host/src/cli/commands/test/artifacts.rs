@@ -14,10 +14,12 @@
 use crate::Error;
 use crate::cli::arguments::bug_report::BugReport;
 use crate::cli::commands::show::{self, Drawing};
+use crate::cli::exit_code;
 use crate::cli::output::bug_report;
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
 use crate::cli::work::last_failure;
-use crate::environment::Environment;
+use crate::environment::{Environment, quoted};
+use crate::test::PrivateInput;
 use raftbox_event::printable;
 use raftbox_event::trace::Keep;
 use raftbox_tools::error::wrong;
@@ -50,6 +52,29 @@ pub(crate) fn prepare(folder: &Path) -> Result<(), Error> {
     files::check_folder(FLAG, folder)
 }
 
+/// Returns the commands that repeat a failure. They name each missing input, and then turn a pass into no result.
+fn script_lines(failure: &LastFailure) -> Vec<String> {
+    if failure.inputs.is_empty() {
+        return vec![failure.runs.to_string()];
+    }
+
+    let mut lines = vec!["code_of_pass=0".to_owned()];
+    for input in &failure.inputs {
+        let condition = match input {
+            PrivateInput::Variable(name) => format!("-n \"$(printenv {})\"", quoted(name)),
+            PrivateInput::File(path) => format!("-e {}", quoted(&path.to_string_lossy())),
+        };
+        let warning = quoted(&format!("warning: {}", input.describe_absence()));
+        lines.push(format!("[ {condition} ] || {{ echo {warning} >&2; code_of_pass={}; }}", exit_code::NO_RESULT));
+    }
+    lines.extend([
+        format!("{} || exit", failure.runs),
+        "[ $code_of_pass = 0 ] || echo 'no result: this pass does not show that the bug is fixed' >&2".to_owned(),
+        "exit $code_of_pass".to_owned(),
+    ]);
+    lines
+}
+
 /// Writes the files of the first failure, if there is one.
 pub(crate) fn write(
     folder: &Path,
@@ -66,7 +91,7 @@ pub(crate) fn write(
     };
     let version = env!("CARGO_PKG_VERSION");
     let advice = format!("Run this with raftbox {version} in the folder of the search, at {commit}.");
-    let script = format!("#!/bin/sh\n# {advice}\n{}\n", failure.runs);
+    let script = format!("#!/bin/sh\n# {advice}\n{}\n", script_lines(failure).join("\n"));
     files::write_new(FLAG, &folder.join(SCRIPT), script.as_bytes())?;
 
     match failure.kind {
