@@ -31,10 +31,15 @@ pub(crate) struct IgnoreRules {
 impl IgnoreRules {
     /// Reads the rules for a folder. Fails if a `.gitignore` exists, but cannot be read.
     pub(crate) fn of_folder(folder: &Path) -> io::Result<Self> {
+        Self::of_folder_in(folder, &[])
+    }
+
+    /// Does the same, but the folders in `same_project` start no project of their own, even if they are ignored.
+    pub(crate) fn of_folder_in(folder: &Path, same_project: &[PathBuf]) -> io::Result<Self> {
         let folder = real_path(folder);
         let mut files = Vec::new();
         for ancestor in enclosing_folders(&folder).into_iter().rev() {
-            if last_match_ignores(&files, ancestor) {
+            if last_match_ignores(&files, ancestor) && !same_project.iter().any(|same| same == ancestor) {
                 files.clear();
             }
             files.extend(read_gitignore(ancestor)?);

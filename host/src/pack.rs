@@ -56,6 +56,7 @@ pub(crate) fn check(file: &Path) -> Result<(), Error> {
 
 fn write(file: &Path, head: &Head, parts: &[&[u8]]) -> Result<u64, Error> {
     let bytes = pack_file::encode(head, parts).map_err(|error| wrong(format!("--pack: {error}")))?;
+    check(file)?;
     files::write_private("--pack", file, &bytes)
 }
 
@@ -124,7 +125,11 @@ pub(crate) fn read_cluster(file: &Path) -> Result<(Scenario, Option<u64>, Packed
 /// Writes test programs, and returns the size of the file.
 pub(crate) fn write_tests(file: &Path, binaries: &[Binary]) -> Result<u64, Error> {
     let disk = binaries.first().map(|first| first.settings.disk.clone()).unwrap_or_default();
-    let disk = private_files::withheld_from(&disk);
+    let mut packages = private_files::Packages::default();
+    for binary in binaries {
+        packages.add(&binary.settings, Path::new("."));
+    }
+    let disk = private_files::withheld_from(&disk, packages);
     let mounts = binaries.iter().flat_map(|binary| &binary.settings.mounts);
     let mut machine = record_all_files(&disk, mounts.map(|(_, host_path)| host_path.clone()))?.take_recording();
 

@@ -14,6 +14,7 @@ mod lessons;
 mod library;
 mod limits;
 mod links;
+mod masks;
 mod measure;
 mod odd_calls;
 mod outputs;

@@ -1,12 +1,13 @@
 //! Tests that no flag loses a file of the user, and that a file which cannot be written is refused before the search.
 
+use raftbox_test_support::command::environment;
 use raftbox_test_support::folder::Folder;
-use std::fs;
+use std::{fs, io};
 
 const SEARCH: &str = "cluster @servers.toml --seeds 0..2 --jobs 1";
 
 /// Flags of a search, each with a name for its file, and a file of that format from another program.
-const FLAGS: [(&str, &str, &str); 15] = [
+const FLAGS: [(&str, &str, &str); 16] = [
     ("--junit", "pom.xml", "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<project/>\n"),
     ("--junit", "go.xml", "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"go test\"/>\n"),
     ("--cover", "a.info", "TN:\nSF:a.rs\nDA:1,7\nend_of_record\n"),
@@ -17,6 +18,7 @@ const FLAGS: [(&str, &str, &str); 15] = [
     ("--out", "a.run", "#!/bin/sh\n"),
     ("--pack", "a.pack", "PACK"),
     ("--history", "a.edn", "{:process 0, :type :invoke, :f :read}\n"),
+    ("--history", "b.edn", "{:index 0, :time 12, :process 0, :type :invoke, :f :read}\n"),
     ("--html", "a.html", "<!doctype html>\n<p>mine\n"),
     ("--perfetto", "a.json", "{\"traceEvents\":[]}"),
     ("--report", "a.md", "# Notes\n"),
@@ -82,4 +84,42 @@ fn new_run_files_and_packs_are_private_and_a_replaced_file_keeps_its_mode() {
     }
     write_all();
     assert_eq!(names.map(mode), chosen);
+}
+
+/// An output that creates a file when the command first prints something.
+struct CreatesFile(Option<String>);
+
+impl io::Write for CreatesFile {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.take().map_or(Ok(()), |file| fs::write(file, "mine")).map(|()| bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn no_flag_replaces_a_file_that_appears_during_the_search() {
+    let folder = Folder::new();
+    for flag in ["--junit", "--out", "--history", "--perfetto", "--data", "--plot"] {
+        let [cluster, file] = ["servers.toml", &format!("{}.csv", &flag[2..])].map(|name| folder.path(name));
+        let args = ["raftbox", "--verbose", "cluster", &cluster, "--seeds", "0..2", "--jobs", "1", flag, &file];
+        let mut errors = Vec::new();
+        raftbox::cli::main_with(args, &environment(), &mut CreatesFile(Some(file.clone())), &mut errors);
+        assert!(String::from_utf8_lossy(&errors).contains("this file exists"), "{flag}");
+        assert_eq!(fs::read_to_string(file).unwrap(), "mine", "{flag}");
+    }
+}
+
+#[test]
+fn no_flag_names_a_file_of_the_artifacts() {
+    let folder = Folder::new();
+    let run = |flag: &str| folder.command(&format!("test @servers.toml --seeds 0 --artifacts @art {flag}"));
+    for flag in ["--ledger @art/junit.xml", "--out @art/failure.run", "--junit @art/./repeat.sh"] {
+        let (said, code) = run(flag);
+        assert!(code == 2 && said.contains("would both write"), "{flag}: {said}");
+    }
+    let (said, code) = run("--junit @art/junit.xml --ledger @art/ledger");
+    assert_eq!(code, 1, "{said}");
 }

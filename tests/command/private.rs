@@ -123,10 +123,12 @@ fn other_files_and_new_files_with_a_private_name_raise_no_warning() {
     write_reader(&folder, "missing.key", "");
     assert!(!folder.command("run @c.toml").0.contains(WARNING));
 
-    // 5 is `O_CREAT | O_EXCL`.
-    folder.write("server.wasm", module(&with_file(".env", 5, "(call $sleep (i64.const 9000000000))")));
-    let (said, code) = folder.command("run @c.toml");
-    assert!(code == 0 && !said.contains(WARNING), "{said}");
+    // 1 is `O_CREAT`, which alone would show the old content. 4 is `O_EXCL`, and 8 is `O_TRUNC`.
+    for (flags, warns) in [(1 | 4, false), (1 | 8, false), (1, true)] {
+        folder.write("server.wasm", module(&with_file(".env", flags, "(call $sleep (i64.const 9000000000))")));
+        let (said, code) = folder.command("run @c.toml");
+        assert_eq!((code, said.contains(WARNING)), (0, warns), "{flags}: {said}");
+    }
 }
 
 #[test]

@@ -9,6 +9,7 @@ use crate::kept::KeptFile;
 use crate::test::KeptTest;
 use quick_junit::TestSuite;
 use raftbox_debug::cover::Coverage;
+use raftbox_tools::masking::Secrets;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 #[derive(Debug, Default)]
@@ -16,6 +17,7 @@ struct Results {
     search_count: usize,
     suites: Vec<TestSuite>,
     failures: Vec<LastFailure>,
+    secrets: Secrets,
 }
 
 /// One search's access to its batch.
@@ -75,6 +77,15 @@ impl Batch {
     /// Returns the sum of the lines that have run in all searches.
     pub(crate) fn coverage(&self) -> MutexGuard<'_, Coverage> {
         self.coverage.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn add_secrets(&self, secrets: Secrets) {
+        self.results().secrets.merge(secrets);
+    }
+
+    /// Returns the secrets of all clusters so far, which the reports for CI must mask.
+    pub(crate) fn secrets(&self) -> Secrets {
+        self.results().secrets.clone()
     }
 
     pub(crate) fn add_failure(&self, failure: &LastFailure) {

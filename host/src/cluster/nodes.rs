@@ -24,6 +24,7 @@ use raftbox_sim::engine::wasmtime::{Compiled, Wasmtime};
 use raftbox_sim::simulation::{Record, Simulation, replay};
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::error::wrong;
+use raftbox_tools::masking::Secrets;
 use raftbox_tools::run_file::{Body, PackedGuest, RunFile};
 use raftbox_tools::shrink::{Progress, ShrinkError, Shrunk, shrink_on};
 use std::path::Path;
@@ -55,6 +56,19 @@ macro_rules! with_engine {
 pub(crate) use with_engine;
 
 impl Nodes {
+    /// Returns the values of `env` and `headers`, and those that `pass_env` takes from the user's shell.
+    pub(crate) fn secrets(&self, scenario: &Scenario) -> Secrets {
+        let mut secrets = Secrets::of(scenario);
+        let Self::Programs(servers) = self else { return secrets };
+
+        for ((_, program), kind) in scenario.programs().zip(servers.kinds(&servers.disk)) {
+            for (name, value) in kind.settings.environment.iter().filter(|(name, _)| program.pass_env.contains(name)) {
+                secrets.add_variable(name, value);
+            }
+        }
+        secrets
+    }
+
     /// Compiles guests for a scenario.
     pub(crate) fn compile_guests(
         guests: Guests,

@@ -164,11 +164,20 @@ impl Servers {
     ) -> Result<Self, Error> {
         let mut programs = Vec::new();
         let mut inherited = BTreeSet::new();
+        let mut packages = private_files::Packages::default();
         for (_, program) in scenario.programs() {
-            programs.push(source::build(program, scenario, folder, &mut inherited, environment, warnings)?);
+            programs.push(source::build(
+                program,
+                scenario,
+                folder,
+                &mut inherited,
+                &mut packages,
+                environment,
+                warnings,
+            )?);
         }
         let is_tested = scenario.programs().any(|(_, program)| program.go_test.is_some());
-        let disk = private_files::withheld_from(&Disk::default());
+        let disk = private_files::withheld_from(&Disk::default(), packages);
         Ok(Self { disk, inherited, ..Self::new(programs, is_tested, environment)? })
     }
 

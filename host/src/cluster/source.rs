@@ -12,6 +12,7 @@ use super::module_files;
 use crate::Error;
 use crate::compilers::{WASI_COMMAND_DESCRIPTION, find_cargo_workspace, find_go, print_go_warnings};
 use crate::environment::{Environment, variables};
+use crate::private_files::Packages;
 use raftbox_client::{Calls, Config, Dialect, Protocol};
 use raftbox_event::printable;
 use raftbox_observe::logs::progress::APPLIED;
@@ -58,11 +59,13 @@ struct Compiled {
 }
 
 /// Builds or reads a program, and adds the names of the variables that it gets from the user's shell to `inherited`.
+/// Adds its package to `packages`.
 pub(super) fn build(
     source: &scenario::Program,
     scenario: &Scenario,
     cluster_folder: &Path,
     inherited: &mut BTreeSet<String>,
+    packages: &mut Packages,
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<(Vec<u8>, Settings), Error> {
@@ -88,6 +91,10 @@ pub(super) fn build(
             "this is a library; expected the folder of a main package"
         };
         return Err(wrong(format!("{}: {what}", path.display())));
+    }
+
+    if kind != Source::Wasm {
+        packages.add(&settings, cluster_folder);
     }
 
     // A tap reports facts about Raft from inside a library. `tap = false` switches the use of facts off.

@@ -17,6 +17,7 @@ use super::launch::Launch;
 use super::project_files::base_name;
 use super::question::Question;
 use super::{secrets, shell, toml_syntax};
+use crate::private_files::is_private;
 use raftbox_event::units::Span;
 use std::path::{Component, Path};
 
@@ -227,6 +228,9 @@ impl Container {
             launch.env.insert("PWD".into(), working_folder.into());
         }
 
+        self.ask_for_private_files();
+        let launch = &mut self.launch;
+        writable_mounts.retain(|target| launch.files.contains_key(target));
         launch.folders.retain(|folder| !launch.files.contains_key(folder) && !folder.contains('$'));
         launch.folders.sort();
         launch.folders.dedup();
@@ -243,6 +247,31 @@ impl Container {
                 ),
                 example,
             );
+        }
+    }
+
+    /// Turns each hidden or ignored source in `files` into a question, because packs and run files would contain it.
+    fn ask_for_private_files(&mut self) {
+        let project = Path::new(".");
+        for (target, source) in std::mem::take(&mut self.launch.files) {
+            let path = project.join(&source);
+            let reason = match is_private(project, &path) {
+                Ok(false) => {
+                    self.launch.files.insert(target, source);
+                    continue;
+                }
+                Ok(true) => "is hidden or ignored".to_owned(),
+                Err(error) => format!("may be ignored ({error})"),
+            };
+            self.ask_with_example(
+                format!(
+                    "{source} {reason}, so the servers do not get it. With this line, packs and run files have it."
+                ),
+                format!("files.{} = {}", toml_syntax::key(&target), toml_syntax::quoted(&source)),
+            );
+            if path.is_dir() {
+                self.launch.folders.push(target);
+            }
         }
     }
 
@@ -317,6 +346,15 @@ mod tests {
         let env = BTreeMap::from([("ID".to_owned(), "7".to_owned())]);
         let service = Service { command: shlex::split(line), env, host_names: vec!["n1".into()], ..Service::default() };
         Container::new(service, Some(Image::default()), &["kv".into()])
+    }
+
+    #[test]
+    fn a_hidden_source_becomes_a_question() {
+        let mut image = Image::default();
+        image.files.extend([("/etc/env".into(), ".env".into()), ("/etc/kv".into(), "Cargo.toml".into())]);
+        let Container { launch, questions, .. } = Container::new(Service::default(), Some(image), &[]);
+        assert_eq!(Vec::from_iter(launch.files.keys()), ["/etc/kv"]);
+        assert_eq!(Vec::from_iter(questions.iter().map(|it| &it.example)), ["files.\"/etc/env\" = \".env\""]);
     }
 
     #[test]

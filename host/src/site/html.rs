@@ -239,6 +239,7 @@ impl<'a> HtmlWriter<'a> {
             title = escaped(title),
             files_json = Value::Object(encoded_files),
         );
+        Self::check(self.file)?;
         files::write_new("--html", self.file, document.as_bytes())?;
         Ok(())
     }

@@ -9,7 +9,7 @@ use raftbox_event::trace::Keep;
 use raftbox_event::{names, printable};
 use raftbox_explain::failure::FailureAccount;
 use raftbox_scenario::plan::Header;
-use raftbox_tools::masking::{MaskedRun, Secrets, masked};
+use raftbox_tools::masking::{MaskedRun, masked};
 use raftbox_tools::run_file::RunFile;
 use serde_json::Value;
 use std::io::{self, Write};
@@ -21,7 +21,7 @@ pub(crate) type Findings = (FailureAccount, Vec<u8>);
 pub(crate) fn record(nodes: &Nodes, header: &Header, identity: &[u8]) -> Result<RunFile, Error> {
     let record = nodes.run(header, identity, &nodes.disk(), Keep::All)?;
     let MaskedRun { file, still_visible } =
-        masked(RunFile::of(header.store(), &record.trace), &secrets(nodes, header))?;
+        masked(RunFile::of(header.store(), &record.trace), &nodes.secrets(&header.plan.scenario))?;
 
     if !still_visible.is_empty() {
         let names = names(&still_visible);
@@ -33,7 +33,7 @@ pub(crate) fn record(nodes: &Nodes, header: &Header, identity: &[u8]) -> Result<
 
 /// Masks the account of a failure. Returns `None` if a mask has made it unreadable; the page then makes its own.
 pub(crate) fn masked_findings(nodes: &Nodes, header: &Header, (account, json): Findings) -> Option<Findings> {
-    let secrets = secrets(nodes, header);
+    let secrets = nodes.secrets(&header.plan.scenario);
     if secrets.is_empty() {
         return Some((account, json));
     }
@@ -47,18 +47,4 @@ pub(crate) fn masked_findings(nodes: &Nodes, header: &Header, (account, json): F
     masked.breach = account.breach;
     masked.breach.sentence.clone_from(&masked.broken);
     Some((masked, json))
-}
-
-/// Returns the values of the cluster file, and those that its key `pass_env` takes from the user's shell.
-fn secrets(nodes: &Nodes, header: &Header) -> Secrets {
-    let scenario = &header.plan.scenario;
-    let mut secrets = Secrets::of(scenario);
-    let Nodes::Programs(servers) = nodes else { return secrets };
-
-    for ((_, program), kind) in scenario.programs().zip(servers.kinds(&servers.disk)) {
-        for (name, value) in kind.settings.environment.iter().filter(|(name, _)| program.pass_env.contains(name)) {
-            secrets.add_variable(name, value);
-        }
-    }
-    secrets
 }

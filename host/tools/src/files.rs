@@ -19,7 +19,7 @@ pub use sealed::Sealed;
 
 use crate::error::{Error, wrong};
 use crate::run_file::{MARK, RunFile};
-use raftbox_check::history::edn::is_written_by_raftbox;
+use raftbox_check::history::edn;
 use std::fs;
 use std::io::{self, ErrorKind, Read as _};
 use std::path::Path;
@@ -172,9 +172,7 @@ pub const PRINTED_MARK: &str = "{\"raftbox\": \"printed\", ";
 
 /// Checks whether a history can be written to this file. The file must not exist, or must be a history by raftbox.
 pub fn check_history(file: &Path) -> Result<(), Error> {
-    let is_ours = |head: &[u8]| {
-        head.starts_with(PRINTED_MARK.as_bytes()) || is_written_by_raftbox(&String::from_utf8_lossy(head))
-    };
+    let is_ours = |head: &[u8]| [PRINTED_MARK, edn::MARK].iter().any(|mark| head.starts_with(mark.as_bytes()));
     output::check_replaceable("--history", file, is_ours, "history by raftbox")
 }
 
@@ -195,6 +193,7 @@ fn head(file: &Path) -> io::Result<Vec<u8>> {
 
 /// Writes a run file, and returns its size.
 pub fn write_run(file: &Path, run: &RunFile) -> Result<u64, Error> {
+    check_out(file)?;
     write_private("--out", file, &run.write())
 }
 

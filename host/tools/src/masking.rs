@@ -16,8 +16,10 @@
 //! | file | contents |
 //! |---|---|
 //! | `secrets` | the texts to look for |
+//! | `forms` | the parts of a value, and their encodings |
 //! | `payloads` | finds them in the events |
 
+mod forms;
 mod payloads;
 mod secrets;
 
@@ -31,6 +33,7 @@ use raftbox_event::EventNumber;
 use raftbox_explain::judged_run::JudgedRun;
 use raftbox_scenario::compat::stored;
 use raftbox_scenario::placeholder::{FAULTS_LEFT, REQUEST_IDS};
+use raftbox_scenario::plan::Header;
 use raftbox_scenario::{Program, Scenario, Setting};
 use secrets::{Secret, mask, mask_json};
 use std::collections::BTreeSet;
@@ -47,7 +50,7 @@ const VARIABLE_PLACEHOLDERS: [&str; 3] = ["{node}", "{node0}", FAULTS_LEFT];
 pub struct MaskedRun {
     /// Its file, which has the digest of the original.
     pub file: RunFile,
-    /// The names of the variables and headers whose values the checkers need somewhere, so that they stay there.
+    /// The names of the variables, headers and settings whose values stay where the checkers need them.
     pub still_visible: BTreeSet<String>,
 }
 
@@ -78,20 +81,30 @@ pub fn masked(run: RunFile, secrets: &Secrets) -> Result<MaskedRun, Error> {
         return Ok(MaskedRun { file: run, still_visible: BTreeSet::new() });
     }
 
-    let masker = Masker::new(&run, &secrets.all);
+    let mut masker = Masker::new(&run, &secrets.all);
     let original_result = RunResult::of(&run);
     let keeps_result = |file: &RunFile| RunResult::of(file) == original_result;
+
+    // A setting in a value is replaced outright, however short it is, unless the plan needs it elsewhere.
+    let mut still_visible = BTreeSet::new();
+    for name in settings_in_values(&run.header().plan.scenario) {
+        let before = masker.header.clone();
+        hide_setting(&mut masker.header.plan.scenario, &name);
+        if !masker.apply(&[]).is_ok_and(|file| keeps_result(&file)) {
+            masker.header = before;
+            still_visible.insert(name);
+        }
+    }
 
     let everywhere = vec![Reach::Everything; secrets.all.len()];
     if let Ok(file) = masker.apply(&everywhere)
         && keeps_result(&file)
     {
-        return Ok(MaskedRun { file, still_visible: BTreeSet::new() });
+        return Ok(MaskedRun { file, still_visible });
     }
 
     // Widen the reach of one secret after the other.
     let mut reaches = vec![Reach::Packets; secrets.all.len()];
-    let mut still_visible = BTreeSet::new();
     for (index, secret) in secrets.all.iter().enumerate() {
         for reach in [Reach::Everything, Reach::PlainLines, Reach::Packets] {
             reaches[index] = reach;
@@ -113,8 +126,9 @@ struct Masker<'a> {
     secrets: &'a [Secret],
     /// The copies of each secret in the events.
     occurrences: Vec<Vec<Occurrence>>,
-    /// The header as JSON, already without the values of `env` and `headers`.
-    header: serde_json::Value,
+    /// The header, already without the values of `env` and `headers`.
+    header: Header,
+    /// Its JSON, before any setting was replaced.
     header_text: String,
 }
 
@@ -122,9 +136,8 @@ impl<'a> Masker<'a> {
     fn new(run: &'a RunFile, secrets: &'a [Secret]) -> Self {
         let mut header = run.header();
         hide_values(&mut header.plan.scenario, secrets);
-        let header = serde_json::to_value(header.store()).expect("every field has a JSON form");
         let occurrences = payloads::find(run.body(), secrets);
-        Self { run, secrets, occurrences, header_text: header.to_string(), header }
+        Self { run, secrets, occurrences, header_text: to_json(&header).to_string(), header }
     }
 
     fn is_only_in_packets(&self, index: usize) -> bool {
@@ -142,13 +155,32 @@ impl<'a> Masker<'a> {
         }
 
         let in_plan = self.secrets.iter().zip(reaches).filter(|(_, reach)| **reach == Reach::Everything);
-        let mut header = self.header.clone();
+        let mut header = to_json(&self.header);
         mask_json(&mut header, &Vec::from_iter(in_plan.map(|(secret, _)| secret)));
 
         let refusal = |reason: String| wrong(format!("cannot hide the values of `env` and `headers`: {reason}"));
         let header: stored::Header = serde_json::from_value(header).map_err(|error| refusal(error.to_string()))?;
         header.plan.scenario.load_checked().map_err(|mistake| refusal(mistake.what))?;
         RunFile::read(&self.run.masked_as(header, body).write()).map_err(|broken| refusal(broken.to_string()))
+    }
+}
+
+fn to_json(header: &Header) -> serde_json::Value {
+    serde_json::to_value(header.store()).expect("every field has a JSON form")
+}
+
+/// Returns the names of the settings that a value of `env` or `headers` uses.
+fn settings_in_values(scenario: &Scenario) -> BTreeSet<String> {
+    let programs = scenario.programs().map(|(_, program)| program);
+    let values = Vec::from_iter(programs.flat_map(|program| program.env.values().chain(program.headers.values())));
+    let is_used = |name: &&String| values.iter().any(|value| value.contains(&format!("{{{name}}}")));
+    scenario.node.keys().chain(scenario.draw.keys()).filter(is_used).cloned().collect()
+}
+
+fn hide_setting(scenario: &mut Scenario, name: &str) {
+    let drawn = scenario.draw.get_mut(name).into_iter().flatten();
+    for setting in scenario.node.get_mut(name).into_iter().chain(drawn) {
+        *setting = Setting::Text(HIDDEN.into());
     }
 }
 

@@ -226,6 +226,37 @@ pub(super) struct Samples {
 }
 
 impl FailureAccount {
+    /// Returns a copy in which `mask` has replaced each text that can quote a program. The commands stay as they are.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn masked(&self, mask: &dyn Fn(&str) -> String) -> Self {
+        let mut copy = self.clone();
+        let mut texts = vec![&mut copy.promise, &mut copy.broken, &mut copy.headline, &mut copy.breach.sentence];
+        texts.extend(copy.faults.iter_mut().chain(&mut copy.moves).chain(&mut copy.asked).chain(&mut copy.later));
+        texts.extend([&mut copy.unknown, &mut copy.earlier, &mut copy.harm, &mut copy.hint].into_iter().flatten());
+        texts.extend([&mut copy.disk, &mut copy.age, &mut copy.needed, &mut copy.certain].into_iter().flatten());
+        texts.extend(copy.messages.iter_mut().map(|arrow| &mut arrow.text));
+        texts.extend(copy.waits.iter_mut().map(|wait| &mut wait.text));
+
+        for line in copy.chain.iter_mut().chain(&mut copy.ending) {
+            texts.push(&mut line.text);
+            texts.extend(&mut line.label);
+        }
+        for span in &mut copy.spans {
+            match &mut span.phase {
+                Phase::Unsaved(text) | Phase::Operation(text) | Phase::Cut(text) | Phase::Members(text) => {
+                    texts.push(text);
+                }
+                Phase::Leader(_) | Phase::Candidate(_) | Phase::Running(_) | Phase::Down | Phase::Paused => {}
+            }
+        }
+
+        for text in texts {
+            *text = mask(text);
+        }
+        copy
+    }
+
     /// Returns the account of a violation, from lines that the caller has already chosen.
     #[doc(hidden)]
     #[must_use]

@@ -57,7 +57,8 @@ fn look_up(
     }
 
     if process.kernel.quirks.lax_path_lookup {
-        let follows = matches!(last, LastComponent::Inode { follows: true } | LastComponent::File { follows: true });
+        let follows =
+            matches!(last, LastComponent::Inode { follows: true } | LastComponent::File { follows: true, .. });
         return Ok(PathLookup { resolved: process.kernel.files.find(base, path, follows)?, has_trailing_slash: false });
     }
 
@@ -249,7 +250,7 @@ pub(super) fn path_open(
     } else {
         // With `O_EXCL`, a symbolic link counts as an existing file, wherever it leads.
         let is_exclusive = oflags & O_EXCL != 0 && !process.kernel.quirks.exclusive_create_follows_links;
-        LastComponent::File { follows: follows && !is_exclusive }
+        LastComponent::File { follows: follows && !is_exclusive, reads: can_see_old_content && oflags & O_EXCL == 0 }
     };
     let resolved = look_up(process, memory, fd, path, last)?.resolved;
     let inode = match resolved.inode {

@@ -19,8 +19,9 @@ pub(crate) enum LastComponent {
     Name,
     /// The call needs an inode. A symbolic link is followed with `follows`, or before a final slash.
     Inode { follows: bool },
-    /// The same for an `open` with `O_CREAT`, which fails at a final slash.
-    File { follows: bool },
+    /// The same for an `open` with `O_CREAT`, which fails at a final slash. With `reads`, the call would see the
+    /// content of an existing file.
+    File { follows: bool, reads: bool },
 }
 
 /// The result of a lookup.
@@ -98,7 +99,7 @@ impl Files {
                 LastComponent::File { .. } if lookup.has_trailing_slash && !lookup.ends_in_dots() => {
                     return Err(Errno::IsFolder.into());
                 }
-                LastComponent::Inode { follows } | LastComponent::File { follows } => {
+                LastComponent::Inode { follows } | LastComponent::File { follows, .. } => {
                     follows || lookup.has_trailing_slash
                 }
             };

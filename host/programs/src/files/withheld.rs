@@ -60,8 +60,9 @@ impl Files {
         self.withheld.last_miss = None;
         let lookup = self.look_up(base, path, last);
 
-        // A call that creates or removes the last name does not need the user's file.
-        let needs_file = lookup.is_err() || matches!(last, LastComponent::Inode { .. });
+        // A call that only creates, overwrites or removes the last name does not need the user's file.
+        let needs_file =
+            lookup.is_err() || matches!(last, LastComponent::Inode { .. } | LastComponent::File { reads: true, .. });
         let miss = self.withheld.last_miss.take().filter(|_| needs_file);
         let wanted = miss.and_then(|miss| self.note_wanted(&miss));
         (lookup, wanted)

@@ -4,6 +4,7 @@
 //! flag needs no line here.
 
 use super::bug_report;
+use super::test::{FAILURE_FILES, JUNIT};
 use crate::Error;
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Command, Parser};
@@ -51,6 +52,10 @@ fn collision(command: &Command, matches: &ArgMatches) -> Option<String> {
         let mut outputs = vec![path.clone()];
         if flag == "report" {
             outputs.extend(bug_report::picture_files(path));
+        } else if flag == "artifacts" {
+            let has_own_junit = matches!(matches.try_get_one::<PathBuf>("junit"), Ok(Some(_)));
+            let names = FAILURE_FILES.into_iter().chain((!has_own_junit).then_some(JUNIT));
+            outputs.extend(names.map(|name| path.join(name)));
         }
 
         // Several outputs can share a device, such as `/dev/stdout`.
@@ -69,6 +74,6 @@ fn collision(command: &Command, matches: &ArgMatches) -> Option<String> {
 /// Returns the same path for all spellings of a file, which need not exist.
 fn resolved(file: &Path) -> PathBuf {
     let file = Path::new(".").join(file);
-    let in_real_folder = || Some(file.parent()?.canonicalize().ok()?.join(file.file_name()?));
+    let in_real_folder = || file.file_name().zip(file.parent()).map(|(name, folder)| resolved(folder).join(name));
     file.canonicalize().ok().or_else(in_real_folder).unwrap_or(file)
 }

@@ -8,6 +8,16 @@ use super::module;
 use clap::ValueHint;
 use std::path::PathBuf;
 
+// The files in the folder of `--artifacts`. `--junit` moves the first one elsewhere.
+pub(crate) const JUNIT: &str = "junit.xml";
+pub(crate) const SCRIPT: &str = "repeat.sh";
+pub(crate) const PICTURE: &str = "failure.svg";
+pub(crate) const REPORT: &str = "failure.md";
+pub(crate) const RUN_FILE: &str = "failure.run";
+
+/// The artifacts that only a failure has.
+pub(crate) const FAILURE_FILES: [&str; 4] = [SCRIPT, PICTURE, REPORT, RUN_FILE];
+
 /// The flags of `test` itself.
 #[derive(clap::Args, Debug)]
 pub(crate) struct OwnFlags {

@@ -173,20 +173,29 @@ impl<'a> Picture<'a> {
     fn requested_by(args: &'a Args) -> Result<Vec<Self>, Error> {
         let mut pictures = Vec::new();
         if let Some(file) = &args.svg {
-            files::check_new("--svg", file, PICTURE_MARK, "drawing by raftbox")?;
             pictures.push(Self { flag: "--svg", file, is_page: false });
         }
         if let Some(file) = &args.html {
-            files::check_new("--html", file, PAGE_MARK, "drawing by raftbox")?;
             pictures.push(Self { flag: "--html", file, is_page: true });
         }
+        pictures.iter().try_for_each(Self::check)?;
         Ok(pictures)
+    }
+
+    fn check(&self) -> Result<(), Error> {
+        files::check_new(
+            self.flag,
+            self.file,
+            if self.is_page { PAGE_MARK } else { PICTURE_MARK },
+            "drawing by raftbox",
+        )
     }
 
     /// Draws a counterexample.
     fn draw(&self, loaded: &LoadedHistory, counterexample: &Counterexample, out: &mut dyn Write) -> Result<(), Error> {
         let draw = if self.is_page { drawing::page } else { drawing::draw };
         let text = draw(&loaded.recorded.history, counterexample, &|position| loaded.describe_position(position));
+        self.check()?;
         files::write_new(self.flag, self.file, text.as_bytes())?;
         Ok(writeln!(out, "  drawing written to {}", self.file.display())?)
     }

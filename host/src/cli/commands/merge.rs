@@ -75,7 +75,7 @@ pub(crate) fn run(
             note_different_flags(about, &summaries, err)?;
         }
         if reports.annotate {
-            annotation::print(&summary, &|_| None, err)?;
+            annotation::print(&summary, &reports.batch.secrets(), &|_| None, err)?;
         }
         summaries.push(summary);
     }

@@ -38,6 +38,7 @@ use raftbox_scenario::plan::Header;
 use raftbox_sim::stacks;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
+use raftbox_tools::masking::Secrets;
 use raftbox_tools::run_file::{PackedGuest, RunFile};
 use raftbox_tools::search::{Conclusion, examples};
 use std::io::Write;
@@ -57,7 +58,7 @@ fn replay_file(path: &Path, args: &Args, environment: &Environment, out: &mut dy
 
     let conclusion = if v0_1_1::is_cluster_run(path) {
         // Such a file has no events, so the report gets no account.
-        write_bug_report(path, args, &[], out)?;
+        write_bug_report(path, args, &[], &Secrets::default(), out)?;
         let flags = v0_1_1::Flags {
             has_unsupported: args.guest.is_some() || args.current || args.output.lists_events(),
             is_json: args.output.format.is_json(),
@@ -142,7 +143,7 @@ fn replay_run_file(
         replay::print_comparison(&comparison, report.digest(), environment, out)?;
     }
 
-    write_bug_report(path, args, &accounts, out)?;
+    write_bug_report(path, args, &accounts, &nodes.secrets(&header.plan.scenario), out)?;
     if output.is_brief() {
         replay::print_ending(path, &report, conclusion, out)?;
     }
@@ -160,7 +161,13 @@ fn choose_mode(args: &Args, file: &RunFile, nodes: &Nodes) -> Result<Mode, Error
 }
 
 /// Writes the bug report, if the user wants one. It names this replay as the command that repeats each failure.
-fn write_bug_report(path: &Path, args: &Args, accounts: &[SeedAccount], out: &mut dyn Write) -> Result<(), Error> {
+fn write_bug_report(
+    path: &Path,
+    args: &Args,
+    accounts: &[SeedAccount],
+    secrets: &Secrets,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
     let current = if args.current { " --current" } else { "" };
     let command = format!("raftbox replay {}{current}", quoted(&path.to_string_lossy()));
 
@@ -168,7 +175,7 @@ fn write_bug_report(path: &Path, args: &Args, accounts: &[SeedAccount], out: &mu
     for account in &mut accounts {
         account.command = Some(command.clone());
     }
-    bug_report::write(&args.bug_report, accounts.iter(), &mut output_if(args.output.format.is_text(), out))
+    bug_report::write(&args.bug_report, accounts.iter(), secrets, &mut output_if(args.output.format.is_text(), out))
 }
 
 /// Returns the accounts of the violations in the printed run.

@@ -102,7 +102,9 @@ pub(crate) fn run(
     }
 
     let failure_accounts = full_accounts.iter().map(|seed_account| &seed_account.account);
-    let bug_report_result = bug_report::write(&args.bug_report, failure_accounts, &mut output_if(is_text, out));
+    let secrets = &nodes.secrets(&built.scenario);
+    let bug_report_result =
+        bug_report::write(&args.bug_report, failure_accounts, secrets, &mut output_if(is_text, out));
     conclude(args, &built, &report, conclusion, environment, out)?;
     if link.is_none() {
         project::warn_of_untested_guest(nodes.guests(), err)?;

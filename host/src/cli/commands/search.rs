@@ -38,6 +38,7 @@ use crate::tool::Tool;
 use finished::{FinishedSearch, inherited_variables};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
+use raftbox_tools::masking::Secrets;
 use raftbox_tools::search::About;
 use request::ClusterSearch;
 use std::io::Write;
@@ -68,11 +69,17 @@ pub(crate) fn run(
         return Err(wrong("--events needs a single seed, for example --seeds 17"));
     }
 
+    // The error of a build can quote the servers, because it measures their pace.
+    let batch = &execution.reports.batch;
+    if let Ok(recipe) = &recipe {
+        batch.add_secrets(Secrets::of(&recipe.scenario));
+    }
     let build_result = recipe.and_then(|recipe| recipe.build(environment, &mut output_if(request.is_text(), out)));
     if let Err(Error::Build(messages)) = &build_result {
         report_failed_build(&request, execution, messages, out)?;
     }
     let built = build_result?;
+    batch.add_secrets(built.nodes.secrets(&built.scenario));
     request.check_cluster(&built)?;
 
     if let Some(file) = &execution.pack {

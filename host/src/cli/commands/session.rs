@@ -223,7 +223,8 @@ impl<'a> Session<'a> {
         }
 
         if execution.reports.annotate {
-            annotation::print(&summary, &|cause| Location::in_test(&cause.first, &runner.binary), err)?;
+            let secrets = &execution.reports.batch.secrets();
+            annotation::print(&summary, secrets, &|cause| Location::in_test(&cause.first, &runner.binary), err)?;
         }
 
         if self.first_failure.is_none() {

@@ -16,6 +16,7 @@ use crate::paths::relative_path;
 use crate::test::Binary;
 use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::causes::Cause;
+use raftbox_tools::masking::Secrets;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
@@ -78,6 +79,7 @@ pub(crate) fn print_no_result(command: &str, kept_file: Option<&Path>, out: &mut
 /// Prints an annotation for each cause of a search. A violation is an error, and an undecided property is a warning.
 pub(crate) fn print(
     summary: &Summary,
+    secrets: &Secrets,
     find_location: &dyn Fn(&Cause) -> Option<Location>,
     out: &mut dyn Write,
 ) -> io::Result<()> {
@@ -89,7 +91,7 @@ pub(crate) fn print(
         }
         properties.push(format!("title={}", escape_property(&format!("raftbox: {}", cause.first.property))));
 
-        let mut message = cause.first.what.clone();
+        let mut message = secrets.masked_text(&cause.first.what);
         message.extend(summary.about.reproduction_command(cause.seed).map(|command| format!("\n\n{command}")));
 
         let level = if cause.first.is_violation() { "error" } else { "warning" };
@@ -109,7 +111,7 @@ mod tests {
         let failure = Failure::new("a::b,c", Some(0), "100%\n::stop-commands::x".into());
         let summary = Summary::from_failures(About::default(), 1, [(0, vec![failure])]);
         let mut text = Vec::new();
-        print(&summary, &|_| None, &mut text).unwrap();
+        print(&summary, &Secrets::default(), &|_| None, &mut text).unwrap();
         assert_eq!(text, b"::error title=raftbox%3A a%3A%3Ab%2Cc::100%25%0A::stop-commands::x\n");
     }
 }

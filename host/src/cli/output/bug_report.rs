@@ -14,6 +14,7 @@ use crate::cluster::guests::Guests;
 use raftbox_explain::failure::{FailureAccount, PICTURE_MARK, REPORT_MARK};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files::{self, Sealed};
+use raftbox_tools::masking::Secrets;
 use std::fs;
 use std::io::Write;
 use std::path::PathBuf;
@@ -67,15 +68,17 @@ pub(crate) fn with_commands_and_code(
     all
 }
 
-/// Writes the accounts, and says where.
+/// Writes the accounts without their secrets, and says where.
 pub(crate) fn write<'a>(
     flags: &BugReport,
     accounts: impl Iterator<Item = &'a FailureAccount> + Clone,
+    secrets: &Secrets,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     if let Some(file) = job_summary_file() {
         // GitHub shows no SVG in a summary.
-        let text = String::from_iter(accounts.clone().map(|account| account.markdown(None)));
+        let masked = accounts.clone().map(|account| account.masked(&|text| secrets.masked_text(text)));
+        let text = String::from_iter(masked.map(|account| account.markdown(None)));
         let written = fs::File::options()
             .append(true)
             .create(true)
@@ -89,19 +92,21 @@ pub(crate) fn write<'a>(
             writeln!(out, "note: cannot add the report to {SUMMARY_VARIABLE}, {}: {error}", file.display())?;
         }
     }
-    write_files(flags, accounts, out)
+    write_files(flags, accounts, secrets, out)
 }
 
 /// Writes the report and its pictures, if the user wants them.
 pub(crate) fn write_files<'a>(
     flags: &BugReport,
     accounts: impl IntoIterator<Item = &'a FailureAccount>,
+    secrets: &Secrets,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     let Some(file) = &flags.report else { return Ok(()) };
 
     let mut text = String::new();
     for (account, number) in accounts.into_iter().zip(1..) {
+        let account = account.masked(&|text| secrets.masked_text(text));
         let picture = picture_file(file, number);
         PICTURE.write(FLAG, &picture, &account.picture(flags.width, false))?;
         text += &account.markdown(Some(&picture.file_name().unwrap_or_default().to_string_lossy()));

@@ -51,13 +51,16 @@ impl CoverFile {
     }
 
     fn checked(self) -> Result<Self, Error> {
+        self.check().map(|()| self)
+    }
+
+    fn check(&self) -> Result<(), Error> {
         match self.format {
-            Format::Lcov => files::check_new(self.flag, &self.path, Coverage::LCOV_MARK, "tracefile by raftbox")?,
+            Format::Lcov => files::check_new(self.flag, &self.path, Coverage::LCOV_MARK, "tracefile by raftbox"),
             Format::GoProfile => {
-                files::check_unedited(self.flag, &self.path, Coverage::is_own_go_profile, "profile by raftbox")?;
+                files::check_unedited(self.flag, &self.path, Coverage::is_own_go_profile, "profile by raftbox")
             }
         }
-        Ok(self)
     }
 
     pub(crate) fn write(&self, coverage: &Coverage) -> Result<(), Error> {
@@ -65,6 +68,7 @@ impl CoverFile {
             Format::Lcov => coverage.to_lcov(),
             Format::GoProfile => coverage.to_go_profile(),
         };
+        self.check()?;
         files::write_new(self.flag, &self.path, text.as_bytes()).map(drop)
     }
 }

@@ -18,16 +18,19 @@ use crate::cli::results::account::SeedAccount;
 use crate::{Error, Summary};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use raftbox_tools::files;
+use raftbox_tools::masking::Secrets;
+use std::path::Path;
 
 /// The start of every report.
 const MARK: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"raftbox ";
 
 /// Checks before the first seed whether the report can be written.
 pub(crate) fn check_file(reports: &ReportOptions) -> Result<(), Error> {
-    if let Some(file) = &reports.junit {
-        files::check_new("--junit", file, MARK, "JUnit report by raftbox")?;
-    }
-    Ok(())
+    reports.junit.as_deref().map_or(Ok(()), check)
+}
+
+fn check(file: &Path) -> Result<(), Error> {
+    files::check_new("--junit", file, MARK, "JUnit report by raftbox")
 }
 
 /// Writes the JUnit report of some searches, if the user wants one. `raftbox test` can run several commands, and the
@@ -44,12 +47,12 @@ pub(crate) fn write_with_accounts(
     accounts: &[SeedAccount],
 ) -> Result<(), Error> {
     let Some(file) = &reports.junit else { return Ok(()) };
+    let secrets = &reports.batch.secrets();
     let suites = match reports.junit_by {
-        JunitForm::Property => by_property::suites(summaries),
-        JunitForm::Cause => by_cause::suites(summaries, accounts, reports.batch.kept_file.as_deref()),
+        JunitForm::Property => by_property::suites(summaries, secrets),
+        JunitForm::Cause => by_cause::suites(summaries, accounts, secrets, reports.batch.kept_file.as_deref()),
     };
-    let xml = report(tool_name, reports.batch.set_suites(suites));
-    files::write_new("--junit", file, xml.as_bytes()).map(drop)
+    write_report(file, tool_name, reports.batch.set_suites(suites), secrets)
 }
 
 /// Adds the error that has ended a search of `raftbox test` to the report.
@@ -62,16 +65,30 @@ pub(crate) fn write_error(reports: &ReportOptions, name: &str, error: &Error) ->
     let mut suite = TestSuite::new(name);
     suite.add_test_case(case);
 
-    let xml = report("test", reports.batch.add_suite(suite));
-    files::write_new("--junit", file, xml.as_bytes()).map(drop)
+    write_report(file, "test", reports.batch.add_suite(suite), &reports.batch.secrets())
 }
 
-/// Returns the report of a command as XML.
-fn report(tool_name: &str, suites: Vec<TestSuite>) -> String {
+/// Masks the secrets in a case. Its description has commands that must stay, so the code that builds it masks the rest.
+fn mask(case: &mut TestCase, secrets: &Secrets) {
+    let message = match &mut case.status {
+        TestCaseStatus::NonSuccess { message, .. } | TestCaseStatus::Skipped { message, .. } => message.as_mut(),
+        TestCaseStatus::Success { .. } => None,
+    };
+    for text in message.into_iter().chain(&mut case.system_out) {
+        *text = secrets.masked_text(text).into();
+    }
+}
+
+fn write_report(file: &Path, tool_name: &str, mut suites: Vec<TestSuite>, secrets: &Secrets) -> Result<(), Error> {
+    for case in suites.iter_mut().flat_map(|suite| &mut suite.test_cases) {
+        mask(case, secrets);
+    }
     let mut report = Report::new(format!("raftbox {tool_name}"));
     report.add_test_suites(suites);
     let xml = report.to_string().expect("a report of texts can be written");
 
     // XML has no form for these two characters.
-    xml.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
+    let xml = xml.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}");
+    check(file)?;
+    files::write_new("--junit", file, xml.as_bytes()).map(drop)
 }

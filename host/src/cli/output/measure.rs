@@ -83,6 +83,7 @@ pub(crate) fn report(
 }
 
 fn write_files(flags: &Measuring, all_series: &[Series], quantity: Quantity) -> Result<(), Error> {
+    check_files(flags)?;
     let mut results = Vec::new();
     if let Some(file) = &flags.data {
         let text = match DataFormat::of(file)? {

@@ -13,6 +13,7 @@ use crate::site::html::HtmlWriter;
 use crate::test::Runner;
 use raftbox_explain::watched_run;
 use raftbox_tools::error::wrong;
+use raftbox_tools::masking::Secrets;
 use std::io::Write;
 
 /// Checks before the build whether the page can be made.
@@ -56,7 +57,7 @@ pub(crate) fn write_report_and_page(
     if let Some(account) = &mut account {
         account.command = Some(runner.command_for_seed(seed));
     }
-    bug_report::write(&flags.bug_report, account.iter(), out)?;
+    bug_report::write(&flags.bug_report, account.iter(), &Secrets::default(), out)?;
 
     let Some(file) = &flags.paths.html else { return Ok(()) };
     if interrupts::received().is_some() {

@@ -4,10 +4,10 @@
 //! read-only. The check leaves nothing behind, so it can be repeated.
 
 use super::run_files::OutputFiles;
-use super::seeds;
+use super::{seeds, shrink_test};
 use crate::cli::arguments::execution::Execution;
 use crate::cli::arguments::request::Request;
-use crate::cli::output::{bug_report, junit, lanes, measure};
+use crate::cli::output::{bug_report, junit, measure};
 use crate::{Error, pack};
 use raftbox_tools::files::{self, Sealed};
 use raftbox_tools::hunt::ledger;
@@ -29,7 +29,7 @@ pub(crate) fn check(request: &Request) -> Result<(), Error> {
         Sealed::SCENARIO.check("--harm", file)?;
     }
     if let Some(file) = &outputs.shrink.svg {
-        files::check_new("--svg", file, lanes::MARK, "picture by raftbox")?;
+        shrink_test::check_picture(file)?;
     }
     if let Some(folder) = &outputs.save_files {
         files::check_folder("--save-files", folder)?;

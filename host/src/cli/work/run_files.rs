@@ -41,7 +41,7 @@ impl<'a> OutputFiles<'a> {
             files::check_history(file)?;
         }
         if let Some(file) = &paths.perfetto {
-            files::check_new("--perfetto", file, perfetto::MARK, "trace by raftbox")?;
+            check_perfetto(file)?;
         }
         paths.html.as_deref().map_or(Ok(()), HtmlWriter::check)
     }
@@ -150,8 +150,14 @@ impl<'a> OutputFiles<'a> {
     }
 }
 
+fn check_perfetto(file: &Path) -> Result<(), Error> {
+    files::check_new("--perfetto", file, perfetto::MARK, "trace by raftbox")
+}
+
 fn write_perfetto(file: &Path, header: &Header, nodes: &Nodes) -> Result<(), Error> {
-    files::write_new("--perfetto", file, nodes.perfetto(header)?.as_bytes())?;
+    let trace = nodes.perfetto(header)?;
+    check_perfetto(file)?;
+    files::write_new("--perfetto", file, trace.as_bytes())?;
     Ok(())
 }
 
@@ -171,6 +177,7 @@ fn write_history(file: &Path, record: &Record) -> Result<(), Error> {
         let recorder = record.checkers.recorder();
         edn::write(&recorder.history(), |position| recorder.time(position) * NANOS_PER_MICRO)
     };
+    files::check_history(file)?;
     files::write_new("--history", file, text.as_bytes())?;
     Ok(())
 }

@@ -6,10 +6,16 @@ use crate::Error;
 use crate::cli::arguments::program_options::ShrinkFlags;
 use crate::cli::arguments::reports::ReportOptions;
 use crate::cli::interrupts;
-use crate::cli::output::{course, shrunk_test};
+use crate::cli::output::{course, lanes, shrunk_test};
 use crate::test::{Excerpt, Runner};
 use raftbox_tools::files;
 use std::io::Write;
+use std::path::Path;
+
+/// Checks whether the file of `--svg` can be written.
+pub(crate) fn check_picture(file: &Path) -> Result<(), Error> {
+    files::check_new("--svg", file, lanes::MARK, "picture by raftbox")
+}
 
 /// Shrinks the failure of a seed, if the user wants that, and prints the result.
 ///
@@ -47,6 +53,7 @@ pub(crate) fn run(
         shrunk_test::print_json(seed, &shrunk, out)?;
     }
     if let Some(file) = &flags.svg {
+        check_picture(file)?;
         files::write_new("--svg", file, shrunk_test::draw(&shrunk, excerpt.as_ref(), language).as_bytes())?;
     }
     Ok(None)

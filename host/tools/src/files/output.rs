@@ -2,7 +2,7 @@
 //!
 //! - raftbox replaces only a file that it wrote itself. It knows most kinds by their *mark*, the fixed bytes with which
 //!   they start. The `check_` functions test that before a run, so that no long search ends with a file that it cannot
-//!   save.
+//!   save. Each writer repeats its check just before the write, because a file can appear during the search.
 //! - A file appears whole or not at all. After a failed write, the old file is unchanged and nothing new is left.
 //! - A replaced file keeps its mode. A new *private* file, which can hold the user's secrets, gets mode 600.
 //!

@@ -2,13 +2,11 @@
 //!
 //! | value | texts |
 //! |---|---|
-//! | `AUTH = "Basic-of-{node} s3cr3t-word"` | each word between the placeholders, also as JSON and base64 have it |
+//! | `AUTH = "Basic-of-{node} s3cr3t-word"` | each word between the placeholders, also in the encodings of `forms` |
 //! | `DB = "kv:hunter2@tcp(db)/kv"` | the value, and the password `hunter2` in it |
 //! | `PIN = "1234"` | only `PIN=1234`, because `1234` alone is probably another number |
 
-use super::VARIABLE_PLACEHOLDERS;
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD_NO_PAD;
+use super::{VARIABLE_PLACEHOLDERS, forms, settings_in_values};
 use memchr::memmem;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::placeholder::{self, REQUEST_IDS};
@@ -22,7 +20,7 @@ const TEXT_BYTES_MIN: usize = 6;
 const REMNANT_BYTES_MIN: usize = 3;
 
 /// The secrets of a cluster.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Secrets {
     pub(super) all: Vec<Secret>,
     /// Whether the cluster has any value, also one that is too short for a [`Secret`].
@@ -30,7 +28,7 @@ pub struct Secrets {
 }
 
 /// One text to look for.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Secret {
     /// The name of its variable or header.
     pub(super) name: String,
@@ -51,7 +49,14 @@ impl Secrets {
                 }
             }
             for (name, value) in &program.headers {
-                secrets.add(name, ": ", value, &REQUEST_IDS);
+                for value in scenario.expand_settings(value) {
+                    secrets.add(name, ": ", &value, &REQUEST_IDS);
+                }
+            }
+        }
+        for name in settings_in_values(scenario) {
+            for value in scenario.expand_settings(&format!("{{{name}}}")) {
+                secrets.add_variable(&name, &value);
             }
         }
         secrets
@@ -86,41 +91,42 @@ impl Secrets {
             push(format!("{name}{separator}{first_part}"), name.len() + separator.len());
         }
 
-        // A program can print one line of a key, one word of `Bearer TOKEN`, or the password of a URL.
-        let passwords = fixed_parts.split([',', ' ', '\n']).filter_map(password_in);
-        let parts = fixed_parts.lines().chain(fixed_parts.split_whitespace()).chain(passwords);
-        for part in parts.filter(|part| part.len() >= TEXT_BYTES_MIN) {
-            let quoted = Value::from(part).to_string();
-            push(part.to_owned(), 0);
-            push(quoted[1..quoted.len() - 1].to_owned(), 0);
-            for encoded in base64_forms(part) {
+        for part in forms::parts(&fixed_parts).iter().filter(|part| part.len() >= TEXT_BYTES_MIN) {
+            for encoded in forms::encodings(part) {
                 push(encoded, 0);
             }
         }
+
+        // A short value of a field, as in `pin=1234`, is masked behind its key.
+        for field in fixed_parts.split([',', ';', '&', '?', ' ', '\n']) {
+            if let Some((key, value)) = field.split_once('=')
+                && (1..TEXT_BYTES_MIN).contains(&value.trim_end_matches('=').len())
+            {
+                push(field.to_owned(), key.len() + 1);
+            }
+        }
+    }
+
+    /// Adds the secrets of another cluster.
+    pub fn merge(&mut self, other: Self) {
+        self.has_values |= other.has_values;
+        for secret in other.all {
+            if !self.all.contains(&secret) {
+                self.all.push(secret);
+            }
+        }
+    }
+
+    /// Returns a text with its secrets masked.
+    #[must_use]
+    pub fn masked_text(&self, text: &str) -> String {
+        masked_text(text, &self.all)
     }
 
     /// Masks the secrets in each text of a JSON value.
     pub fn mask_json(&self, value: &mut Value) {
         mask_json(value, &Vec::from_iter(&self.all));
     }
-}
-
-/// Returns the password in a text such as `postgres://user:password@host` or `user:password@tcp(host)`.
-fn password_in(address: &str) -> Option<&str> {
-    let (login, _) = address.rsplit_once('@')?;
-    let login = login.split_once("://").map_or(login, |(_, login)| login);
-    Some(login.split_once(':')?.1)
-}
-
-/// Returns the characters that a text gives inside base64, as in HTTP's basic authentication.
-///
-/// Base64 encodes groups of three bytes, so they depend on the number of bytes before the text.
-fn base64_forms(text: &str) -> [String; 3] {
-    [0, 1, 2].map(|bytes_before: usize| {
-        let bytes = [&[0; 2][..bytes_before], text.as_bytes()].concat();
-        // A character has six bits. Those at both ends also have bits of the neighbours.
-        STANDARD_NO_PAD.encode(&bytes)[(bytes_before * 8).div_ceil(6)..bytes.len() * 8 / 6].to_owned()
-    })
 }
 
 impl Secret {
@@ -154,18 +160,20 @@ pub(super) fn mask(bytes: &mut [u8]) {
     }
 }
 
+fn masked_text<'a>(text: &str, secrets: impl IntoIterator<Item = &'a Secret>) -> String {
+    let mut bytes = text.as_bytes().to_vec();
+    for secret in secrets {
+        for range in secret.ranges_in(text.as_bytes()).into_iter().chain(secret.remnants_in(text)) {
+            mask(&mut bytes[range]);
+        }
+    }
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
 /// Masks some secrets in each text of a JSON value.
 pub(super) fn mask_json(value: &mut Value, secrets: &[&Secret]) {
     match value {
-        Value::String(text) => {
-            let mut bytes = text.clone().into_bytes();
-            for secret in secrets {
-                for range in secret.ranges_in(text.as_bytes()).into_iter().chain(secret.remnants_in(text)) {
-                    mask(&mut bytes[range]);
-                }
-            }
-            *text = String::from_utf8_lossy(&bytes).into_owned();
-        }
+        Value::String(text) => *text = masked_text(text, secrets.iter().copied()),
         Value::Array(items) => items.iter_mut().for_each(|item| mask_json(item, secrets)),
         Value::Object(fields) => fields.values_mut().for_each(|field| mask_json(field, secrets)),
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
@@ -175,6 +183,8 @@ pub(super) fn mask_json(value: &mut Value, secrets: &[&Secret]) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use base64::Engine as _;
+    use base64::engine::general_purpose::STANDARD_NO_PAD;
 
     fn masked(value: &str, text: &str) -> String {
         let mut secrets = Secrets::default();

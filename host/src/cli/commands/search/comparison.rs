@@ -51,6 +51,7 @@ pub(crate) fn run(
     for (position, (value, built)) in (0..).zip(comparison.values.iter().zip(&clusters)) {
         let warnings = hints::setting_warnings(&built.scenario, &built.changes, environment);
         write!(output_if(is_text, out), "{warnings}")?;
+        execution.reports.batch.add_secrets(built.nodes.secrets(&built.scenario));
         let mut searchable = built.searchable(request.tool);
         searchable.about.compared = Some((position, comparison.label(value)));
         searchable.about.comparison = comparison.values.iter().map(|value| comparison.label(value)).collect();

@@ -243,7 +243,8 @@ impl FinishedSearch<'_> {
             summary.about.reproduction_command(seed)
         });
         let cause_accounts = accounts[..cause_count].iter().map(|seed_account| &seed_account.account);
-        bug_report::write(request.bug_report, cause_accounts, &mut output_if(request.is_text(), out))
+        let secrets = &request.execution.reports.batch.secrets();
+        bug_report::write(request.bug_report, cause_accounts, secrets, &mut output_if(request.is_text(), out))
     }
 
     /// Prints the annotations, and adds the accounts to the JUnit report.
@@ -251,7 +252,12 @@ impl FinishedSearch<'_> {
         let Self { request, built, summary, .. } = *self;
         let reports = &request.execution.reports;
         if reports.annotate {
-            annotation::print(summary, &|cause| Location::in_cluster(cause, accounts, built), err)?;
+            annotation::print(
+                summary,
+                &reports.batch.secrets(),
+                &|cause| Location::in_cluster(cause, accounts, built),
+                err,
+            )?;
         }
         if accounts.is_empty() || !reports.needs_accounts() {
             return Ok(());

@@ -13,6 +13,7 @@
 
 use crate::Error;
 use crate::cli::arguments::bug_report::BugReport;
+use crate::cli::arguments::test::{FAILURE_FILES, PICTURE, REPORT, RUN_FILE, SCRIPT};
 use crate::cli::commands::show::{self, Drawing};
 use crate::cli::exit_code;
 use crate::cli::output::bug_report;
@@ -33,18 +34,10 @@ const FLAG: &str = "--artifacts";
 /// The variables in which GitHub and GitLab name the commit of a job.
 const COMMIT_VARIABLES: [&str; 2] = ["GITHUB_SHA", "CI_COMMIT_SHA"];
 
-const SCRIPT: &str = "repeat.sh";
-
-const PICTURE: &str = "failure.svg";
-
-const REPORT: &str = "failure.md";
-
-const RUN_FILE: &str = "failure.run";
-
 /// Creates the folder before the first build.
 pub(crate) fn prepare(folder: &Path) -> Result<(), Error> {
     // Beside a new pass, the files of an old failure would mislead.
-    if let Some(name) = [SCRIPT, PICTURE, REPORT, RUN_FILE].into_iter().find(|name| folder.join(name).exists()) {
+    if let Some(name) = FAILURE_FILES.into_iter().find(|name| folder.join(name).exists()) {
         let why = format!("it has {name} from an earlier failure; remove this folder, or use another one");
         return Err(wrong(format!("{FLAG} {}: {why}", folder.display())));
     }
@@ -92,7 +85,7 @@ pub(crate) fn write(
     let version = env!("CARGO_PKG_VERSION");
     let advice = format!("Run this with raftbox {version} in the folder of the search, at {commit}.");
     let script = format!("#!/bin/sh\n# {advice}\n{}\n", script_lines(failure).join("\n"));
-    files::write_new(FLAG, &folder.join(SCRIPT), script.as_bytes())?;
+    files::create(FLAG, &folder.join(SCRIPT), script.as_bytes())?.keep();
 
     match failure.kind {
         FailureKind::Test => show::draw_test(failure, Drawing::Svg, &folder.join(PICTURE), environment, err)?,
@@ -103,6 +96,7 @@ pub(crate) fn write(
             bug_report::write_files(
                 &BugReport::of_file(&folder.join(REPORT)),
                 [&seed_account.account],
+                &built.nodes.secrets(&built.scenario),
                 &mut io::sink(),
             )?;
             files::write_run(&folder.join(RUN_FILE), &built.nodes.record(&header, Keep::All)?)?;

@@ -7,7 +7,7 @@ use super::target::Target;
 use crate::Error;
 use crate::cli::arguments::request::Request;
 use crate::cli::arguments::subject_flags;
-use crate::cli::arguments::test::OwnFlags;
+use crate::cli::arguments::test::{JUNIT, OwnFlags};
 use crate::cli::results::runs::Runs;
 use crate::cli::work::project::DefaultSearch;
 use crate::kept::KeptFile;
@@ -79,7 +79,7 @@ impl Plan {
     fn parse(&mut self, runs: Runs, flags: &[OsString]) -> Result<(Request, OwnFlags), Error> {
         let (mut request, own_flags) = subject_flags::parse_test(runs, flags)?;
         if let Some(folder) = &own_flags.artifacts {
-            request.execution.reports.junit.get_or_insert_with(|| folder.join("junit.xml"));
+            request.execution.reports.junit.get_or_insert_with(|| folder.join(JUNIT));
             self.artifacts = Some(folder.clone());
         }
         Ok((request, own_flags))

@@ -18,35 +18,49 @@ use crate::cli::results::account::{SeedAccount, account_of};
 use crate::cli::results::conclusion::{command_lacks_tests, ran_no_test};
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use raftbox_tools::hunt::causes::Cause;
+use raftbox_tools::masking::Secrets;
 use std::collections::BTreeMap;
 
 /// Returns a suite for each search of a command. `kept_file` is the kept file that the command runs, if any.
-pub(crate) fn suites(summaries: &[Summary], accounts: &[SeedAccount], kept_file: Option<&str>) -> Vec<TestSuite> {
+pub(crate) fn suites(
+    summaries: &[Summary],
+    accounts: &[SeedAccount],
+    secrets: &Secrets,
+    kept_file: Option<&str>,
+) -> Vec<TestSuite> {
     let mut suites = Vec::new();
     for summary in summaries {
         let cases = match kept_file {
             // `cargo test` also builds programs that lack the kept test.
             Some(_) if ran_no_test(summary) && !command_lacks_tests(summary, summaries) => continue,
-            Some(name) => vec![kept_case(name, summary, summaries, accounts)],
-            None => [cases_without_failures("search", summary, summaries), cause_cases(summary, accounts)].concat(),
+            Some(name) => vec![kept_case(name, summary, summaries, accounts, secrets)],
+            None => {
+                [cases_without_failures("search", summary, summaries), cause_cases(summary, accounts, secrets)].concat()
+            }
         };
         suites.push(test_suite(summary, cases));
     }
     suites
 }
 
-fn kept_case(name: &str, summary: &Summary, summaries: &[Summary], accounts: &[SeedAccount]) -> TestCase {
+fn kept_case(
+    name: &str,
+    summary: &Summary,
+    summaries: &[Summary],
+    accounts: &[SeedAccount],
+    secrets: &Secrets,
+) -> TestCase {
     let mut case = search_case(name, summary, summaries);
     let causes = summary.causes_by_frequency();
     if let Some(commonest) = causes.first() {
         case.status = status(commonest, summary);
-        let descriptions = Vec::from_iter(causes.iter().map(|cause| describe(cause, summary, accounts)));
+        let descriptions = Vec::from_iter(causes.iter().map(|cause| describe(cause, summary, accounts, secrets)));
         case.status.set_description(descriptions.join("\n"));
     }
     case
 }
 
-fn cause_cases(summary: &Summary, accounts: &[SeedAccount]) -> Vec<TestCase> {
+fn cause_cases(summary: &Summary, accounts: &[SeedAccount], secrets: &Secrets) -> Vec<TestCase> {
     let mut cases = Vec::new();
     let mut counts = BTreeMap::<&str, u32>::new();
     for cause in summary.causes_by_frequency() {
@@ -57,7 +71,7 @@ fn cause_cases(summary: &Summary, accounts: &[SeedAccount]) -> Vec<TestCase> {
         let name = if *count == 1 { property.clone() } else { format!("{property} ({count})") };
 
         let mut status = status(cause, summary);
-        status.set_description(describe(cause, summary, accounts));
+        status.set_description(describe(cause, summary, accounts, secrets));
         cases.push(TestCase::new(name, status));
     }
     cases
@@ -71,12 +85,13 @@ fn status(cause: &Cause, summary: &Summary) -> TestCaseStatus {
 }
 
 /// Returns the message of a cause, the command that repeats it, and its account.
-fn describe(cause: &Cause, summary: &Summary, accounts: &[SeedAccount]) -> String {
-    let mut lines = vec![format!("seed {}: {}", cause.seed, summary.about.tested.describe(&cause.first))];
+fn describe(cause: &Cause, summary: &Summary, accounts: &[SeedAccount], secrets: &Secrets) -> String {
+    let mask = |text: &str| secrets.masked_text(text);
+    let mut lines = vec![format!("seed {}: {}", cause.seed, mask(&summary.about.tested.describe(&cause.first)))];
     lines.extend(summary.about.reproduction_command(cause.seed));
     if !cause.later.is_empty() {
         lines.push(format!("failed later: {}", Vec::from_iter(cause.later.keys().cloned()).join(", ")));
     }
-    lines.extend(account_of(cause, accounts).map(|account| format!("\n{account}")));
+    lines.extend(account_of(cause, accounts).map(|account| format!("\n{}", account.masked(&mask))));
     lines.join("\n")
 }

@@ -11,6 +11,7 @@ use crate::cli::output::search_printer::describe_early_stop;
 use crate::cli::results::conclusion::{command_lacks_tests, ran_no_test};
 use crate::tool::Tool;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
+use raftbox_scenario::judgement::Failure;
 use raftbox_tools::scope::Topic;
 use raftbox_tools::search::{Conclusion, Stop};
 use std::collections::BTreeMap;
@@ -24,8 +25,8 @@ pub(crate) struct FailedCase<'a> {
     pub(crate) is_violated: bool,
 }
 
-/// The messages of a failed case. Each one ends with the command that repeats its seed.
-pub(crate) type MessagesBySeed = BTreeMap<u64, Vec<String>>;
+/// The failures of one case.
+pub(crate) type FailuresBySeed<'a> = BTreeMap<u64, Vec<&'a Failure>>;
 
 /// Returns the case of one of the `summaries` as a whole.
 pub(crate) fn search_case(name: &str, summary: &Summary, summaries: &[Summary]) -> TestCase {
@@ -100,15 +101,13 @@ fn search_status(summary: &Summary, summaries: &[Summary]) -> TestCaseStatus {
 }
 
 /// Groups the failures by their test, or by their property if they belong to no test.
-pub(crate) fn group_failures(summary: &Summary) -> BTreeMap<FailedCase<'_>, MessagesBySeed> {
-    let mut cases: BTreeMap<_, MessagesBySeed> = BTreeMap::new();
+pub(crate) fn group_failures(summary: &Summary) -> BTreeMap<FailedCase<'_>, FailuresBySeed<'_>> {
+    let mut cases: BTreeMap<_, FailuresBySeed<'_>> = BTreeMap::new();
     for (&seed, failures) in &summary.failures {
-        let command = summary.about.reproduction_command(seed).unwrap_or_default();
         for failure in failures {
             let test = failure.exit.as_ref().and_then(|exit| exit.test.as_ref());
             let case = FailedCase { name: test.unwrap_or(&failure.property), is_violated: failure.event.is_some() };
-            let messages = cases.entry(case).or_default().entry(seed).or_default();
-            messages.push(format!("seed {seed}: {}\n{command}", failure.what));
+            cases.entry(case).or_default().entry(seed).or_default().push(failure);
         }
     }
     cases
