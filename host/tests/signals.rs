@@ -155,7 +155,7 @@ fn no_compiler_outlasts_the_signal_to_terminate() {
     fs::set_permissions(&go, fs::Permissions::from_mode(0o755)).unwrap();
     assert!(Command::new("mkfifo").arg("alive").current_dir(&folder).status().unwrap().success());
 
-    let search_path = format!("{}:{}", folder.path().display(), std::env::var("PATH").unwrap());
+    let search_path = format!("{}:{}", folder.path().display(), std::env::var_os("PATH").unwrap().display());
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftbox"));
     command.args(["go", "test"]).current_dir(&folder).env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"));
     let mut raftbox = command.env("PATH", search_path).spawn().unwrap();

@@ -6,6 +6,7 @@ use raftbox::event::trace::Keep;
 use raftbox::scenario::Scenario;
 use raftbox::scenario::plan::{Header, Plan};
 use raftbox::sim::engine::programs::{Kind, Programs};
+use raftbox_check::Ruling;
 use raftbox_programs::compat::Version;
 use raftbox_programs::{Program, Settings};
 use raftbox_test_support::finished;
@@ -68,7 +69,7 @@ fn a_server_may_have_more_effects_in_a_turn_than_a_guest_except_in_an_older_run(
         let header = Header::by(Plan { scenario, seed: 0, interventions: Vec::new() }, vec![String::new()]);
         let run = finished(Rc::new(Programs::new(vec![Kind { program, settings }])), &header, Keep::Nothing);
         assert_eq!(run.record().trap().is_some(), is_trapped);
-        assert_eq!(run.record().rulings().iter().any(|ruling| ruling.is_violated()), is_trapped);
+        assert_eq!(run.record().rulings().iter().any(Ruling::is_violated), is_trapped);
     }
 }
 

@@ -67,7 +67,7 @@ pub(crate) struct Test {
 
 impl Test {
     /// Returns the request for some tests. The flags add to those that they have, and so do the words for Go.
-    pub(crate) fn into_request(self, tests: GoTests, go_words: &[String]) -> Request {
+    pub(crate) fn into_request(self, tests: &GoTests, go_words: &[String]) -> Request {
         let tests = GoTests {
             words: join_tool_words(&tests.words, go_words),
             schedule: if self.schedule == SCHEDULE { tests.schedule } else { self.schedule },
@@ -87,7 +87,7 @@ impl Test {
 /// Parses the words after `go`. Returns `None` after it has printed the help.
 pub(crate) fn parse(args: &Args, out: &mut dyn Write) -> Result<Option<Request>, Error> {
     let Some((test, go_words)) = tool_flags::parse::<Test>(&args.words, out)? else { return Ok(None) };
-    let mut request = test.into_request(GoTests::new(Vec::new()), &go_words);
+    let mut request = test.into_request(&GoTests::new(Vec::new()), &go_words);
     request.execution.reports.verbose |= args.verbose;
     Ok(Some(request))
 }

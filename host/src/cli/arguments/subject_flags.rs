@@ -67,7 +67,7 @@ fn parse_with(command: Command, runs: Runs, flags: &[OsString]) -> Result<(Reque
     let matches = collisions::matches(command.no_binary_name(true), own_words).map_err(|error| refusal(&error))?;
 
     let mut request = match runs.subject {
-        Subject::Go(tests) => typed::<go::Test>(&matches)?.into_request(tests, &tool_words),
+        Subject::Go(tests) => typed::<go::Test>(&matches)?.into_request(&tests, &tool_words),
         Subject::Cargo(words) => typed::<cargo::Test>(&matches)?.into_request(&words, &tool_words),
         Subject::Module(module) => typed::<module::Flags>(&matches)?.into_request(module)?,
         subject @ Subject::Cluster(_) => typed::<cluster::Flags>(&matches)?.into_request(subject),

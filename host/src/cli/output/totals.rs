@@ -26,7 +26,7 @@ pub(crate) fn print(results: &[(String, u8)], file_count: usize, exit_code: u8, 
             0 => {}
             count if code == SUCCESS => parts.push(format!("{count} {result}")),
             count if count > NAMED_MAX => {
-                parts.push(format!("{count} {result} ({}, …)", names[..NAMED_MAX].join(", ")))
+                parts.push(format!("{count} {result} ({}, …)", names[..NAMED_MAX].join(", ")));
             }
             count => parts.push(format!("{count} {result} ({})", names.join(", "))),
         }
