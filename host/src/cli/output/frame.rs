@@ -34,8 +34,7 @@ pub(crate) fn print_command(
     err: &mut dyn Write,
 ) -> io::Result<()> {
     out.flush()?;
-    let budget = budget.map(|budget| format!("   # --budget {budget}")).unwrap_or_default();
-    writeln!(err, "{FAINT}running{FAINT:#} {runs}{budget}")
+    writeln!(err, "{FAINT}running{FAINT:#} {}", runs.command(budget))
 }
 
 /// Prints an error. It ignores a failed write, which it could report nowhere.

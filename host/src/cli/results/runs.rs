@@ -5,6 +5,7 @@
 
 use crate::cluster::Changes;
 use crate::subject::Subject;
+use raftbox_event::units::Span;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::ops::Range;
@@ -38,21 +39,23 @@ impl Runs {
         // The range of the largest seed, which only `run` takes, ends at 0.
         self.seeds.as_ref().filter(|seeds| seeds.end == seeds.start.wrapping_add(1)).map(|seeds| seeds.start)
     }
-}
 
-impl fmt::Display for Runs {
-    /// Prints the command line that runs these seeds.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    /// Returns the command line that runs these seeds. A single seed needs no budget.
+    pub(crate) fn command(&self, budget: Option<Span>) -> String {
         if let Some(seed) = self.chosen_seed() {
-            let [before, after] = self.changes.command_around_seed(&self.subject);
-            return write!(f, "{before}{seed}{after}");
+            return self.changes.command_around_seed(&self.subject).join(&seed.to_string());
         }
 
         let [before, after] = self.subject.command();
-        write!(f, "raftbox {before}")?;
-        if let Some(seeds) = &self.seeds {
-            write!(f, " --seeds {}..{}", seeds.start, seeds.end)?;
-        }
-        write!(f, "{}{after}", self.changes.flags())
+        let seeds = self.seeds.as_ref().map(|seeds| format!(" --seeds {}..{}", seeds.start, seeds.end));
+        let budget = budget.map(|budget| format!(" --budget {budget}"));
+        let limits = seeds.unwrap_or_default() + &budget.unwrap_or_default();
+        format!("raftbox {before}{limits}{}{after}", self.changes.flags())
+    }
+}
+
+impl fmt::Display for Runs {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.command(None))
     }
 }
