@@ -11,7 +11,7 @@
 //! ```
 //!
 //! The page judges the run again from its events. A value such as `leader` can also be a word that the checkers read,
-//! and its mask would change the result. Such a value gets the widest [`Reach`] that changes nothing.
+//! and its mask would change the result. Such a value gets the widest `Reach` that changes nothing.
 //!
 //! | file | contents |
 //! |---|---|
