@@ -107,6 +107,11 @@ fn static_property_name(name: &str) -> &'static str {
     if name == LOG_RULES { LOG_RULES } else { raftbox_check::known(name).unwrap_or(PROGRAMS) }
 }
 
+/// Returns the ruling on a property that has held in each of the steps that its checker has examined.
+fn held(property: &'static str, examined: u64) -> Ruling {
+    Ruling { examined: vec![(String::new(), examined)], ..Ruling::new(property, Status::Held) }
+}
+
 impl JudgedRun {
     /// Reads the events of a run of programs.
     #[must_use]
@@ -180,7 +185,8 @@ impl JudgedRun {
             checked_properties.retain(|name| failure.property != *name);
             rulings.push(Ruling::new(static_property_name(&failure.property), failure.breach.into()));
         }
-        rulings.extend(checked_properties.iter().map(|name| Ruling::new(static_property_name(name), Status::Held)));
+        // The result names the checked properties, without any counts.
+        rulings.extend(checked_properties.iter().map(|name| held(static_property_name(name), 1)));
 
         Self { story, rulings, suspect, ..Self::default() }
     }
@@ -219,7 +225,10 @@ impl JudgedRun {
                 Status::Violated(breach) => {
                     write_line(&mut out, tag::VIOLATED, &[property, &breach.event, &breach.at, breach]);
                 }
-                Status::Held => write_line(&mut out, tag::HELD, &[property]),
+                Status::Held => {
+                    let examined: u64 = ruling.examined.iter().map(|(_, count)| count).sum();
+                    write_line(&mut out, tag::HELD, &[property, &examined]);
+                }
                 Status::Unobserved(_) | Status::Unknown(_) => {
                     write_line(&mut out, tag::INCONCLUSIVE, &[property, &ruling.inconclusive().unwrap_or_default()]);
                 }
@@ -274,7 +283,7 @@ impl JudgedRun {
                 let breach = Breach::new(property, moment, fields.text().into());
                 self.rulings.push(Ruling::new(property, breach.into()));
             }
-            (tag::HELD, _) => self.rulings.push(Ruling::new(fields.property(), Status::Held)),
+            (tag::HELD, _) => self.rulings.push(held(fields.property(), fields.number())),
             (tag::INCONCLUSIVE, _) => {
                 let property = fields.property();
                 self.rulings.push(Ruling::new(property, Status::Unknown(fields.text().into())));
