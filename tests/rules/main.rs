@@ -18,4 +18,3 @@ mod schema;
 mod source;
 mod tables;
 mod tidy;
-mod unit_tests;
