@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034 # The scripts that include this file read its variables.
-# The shared part of the scoreboards: runs a search, and reads its JSON. It needs jq and `cargo build --release`. RAFTBOX can name
-# another command.
+# The shared part of the checks here and of the scoreboards in benches: runs a search, and reads its JSON.
+# It needs jq and `cargo build --release`. RAFTBOX can name another command.
 set -euo pipefail
 command -v jq > /dev/null || { echo 'error: this script needs jq' >&2; exit 2; }
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

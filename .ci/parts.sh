@@ -164,7 +164,7 @@ each_part_runs_once() {
 
 script_lints() {
   each_part_runs_once
-  shellcheck .ci/* .github/actions/*/*.sh
+  find .ci benches .github/actions/* -maxdepth 1 -type f ! -name '*.rs' ! -name '*.toml' ! -name '*.yml' -exec shellcheck {} +
   bash .ci/javascript
   bash .ci/schema
   # conda-forge has it ready, which saves a minute.

@@ -15,7 +15,7 @@ use std::sync::atomic::AtomicBool;
 
 #[test]
 fn every_broken_node_is_found_and_runs_shrink() {
-    // To shrink them all takes over ten minutes of processor time. `scoreboard known` does that.
+    // To shrink them all takes over ten minutes of processor time. `benches/mutants.rs` does that.
     let shrunk =
         ["commit_beyond_the_append", "duplicate_votes", "log_not_compared", "quorum_too_small", "vote_forgotten"];
     let check = |broken: &Broken<'_>| {

@@ -1,5 +1,5 @@
-//! Runs two of the example clusters that `raftbox new --servers` creates from real Raft libraries. `.ci/servers` runs
-//! all six, and `.ci/scoreboard` hunts more bugs.
+//! Runs two of the example clusters that `raftbox new --servers` creates from real Raft libraries. `benches/servers`
+//! runs all six, and `benches/scoreboard` hunts more bugs.
 //!
 //! The scoreboard must find each planted bug, and the bug's *control*, the same cluster without it, must pass.
 
@@ -15,7 +15,7 @@ fn the_example_of_hashicorp_raft_finds_planted_bugs_and_its_control_passes() {
     needs_go();
     let mut script = with_caches(Command::new("bash"));
     // The arguments are the number of seeds for each bug, the number for its control, and the names of five bugs.
-    script.arg(in_checkout(".ci/scoreboard")).args([
+    script.arg(in_checkout("benches/scoreboard")).args([
         "20",
         "4",
         "vote-ignores-log",
@@ -57,7 +57,7 @@ fn the_example_of_openraft_installs_snapshots_and_repeats_its_runs() {
     let profile = "[profile.dev.package]\n'*'.opt-level = 0\nopenraft-server.opt-level = 0\n";
     std::fs::write(settings.join("config.toml"), profile).unwrap();
     let mut script = with_caches(Command::new("bash"));
-    script.arg(in_checkout(".ci/servers")).args(["--once", "5", "openraft"]).env("RAFTBOX", RAFTBOX);
+    script.arg(in_checkout("benches/servers")).args(["--once", "5", "openraft"]).env("RAFTBOX", RAFTBOX);
     let (said, code) = output(script.env("RAFTBOX_COMPILER", "baseline"));
     assert!(code == 0 && said.contains("openraft: 0 of 5 seeds failed") && !said.contains("warning"), "{said}");
     // The *tap* is the code that raftbox adds to the Raft library to report votes and commits. This property needs it.

@@ -1,5 +1,5 @@
 //! Tests that a harmless edit of a server's source, such as a rename, leaves the run of each seed unchanged. After
-//! another edit, `raftbox replay` must say where the run first differs. `.ci/drift` measures more edits.
+//! another edit, `raftbox replay` must say where the run first differs. `benches/drift` measures more edits.
 //!
 //! The *pace* is the measured duration of an election, which scales all fault times of the profile `chaos`. The key
 //! `faults.pace` sets it to a fixed value.

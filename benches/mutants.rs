@@ -4,7 +4,7 @@
 //! another until a property is violated. Each mutant is hunted with two scenarios, `deep` and `chaos`, in three ranges
 //! of seeds.
 //!
-//! `cargo run --release -p raftbox-benches --bin scoreboard` tries all mutants. The optional arguments are:
+//! `cargo run --release -p raftbox-benches --bin mutants` tries all mutants. The optional arguments are:
 //!
 //! - the names of mutants, or the paths of other WebAssembly nodes, to try only those;
 //! - a number, which is the time limit of each hunt in seconds;

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# The shared part of .ci/scoreboard and .ci/rates: creates clusters with known bugs in the folder `there`.
+# The shared part of benches/scoreboard and benches/rates: creates clusters with known bugs in the folder `there`.
 # shellcheck source=.ci/hunting.sh
-. "$(dirname "${BASH_SOURCE[0]}")/hunting.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../.ci/hunting.sh"
 planted=$root/tests/programs/planted
 # With `no`, new clusters have no taps.
 tap=yes
