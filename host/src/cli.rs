@@ -45,7 +45,7 @@ mod work;
 pub use crate::environment::Environment;
 pub use interrupts::{Signal, interrupt, signal};
 #[doc(hidden)]
-pub use {crate::environment::Environment as Surroundings, crate::site::page_data, commands::cargo::wrap_rustc};
+pub use {crate::environment::Environment as Surroundings, crate::site::page_data};
 
 use arguments::command_line::{Cli, Command};
 use arguments::{cargo, collisions, go, tool_flags};

@@ -69,6 +69,7 @@ mod checked_lesson;
 #[cfg(feature = "run")]
 mod cluster;
 #[cfg(feature = "run")]
+#[cfg(feature = "cli")]
 mod compat;
 #[cfg(feature = "run")]
 mod compilers;

@@ -117,7 +117,8 @@ pub(crate) fn read_cluster(file: &Path) -> Result<(Scenario, Option<u64>, Packed
         let path = file.display();
         return Err(wrong(format!("{path}: this pack has tests, not a cluster; run it with `raftbox test`")));
     };
-    let scenario = scenario.load_checked().map_err(|_| damaged_error(file))?;
+    let mut scenario = scenario.load_checked().map_err(|_| damaged_error(file))?;
+    scenario.drop_schedule_flags();
     let guest_names = scenario.guests().into_iter().map(|name| name.map(str::to_owned)).collect();
     Ok((scenario, seed, PackedNodes { file: file.to_owned(), guest_names, parts, scope }))
 }
@@ -163,6 +164,7 @@ pub(crate) fn read_tests(file: &Path) -> Result<Vec<Binary>, Error> {
     let shell = variables();
     for binary in &mut binaries {
         binary.settings.disk = disk.clone();
+        binary.settings.use_current_machine();
         restore_inherited_values(&mut binary.settings, &shell);
     }
     Ok(binaries)

@@ -21,11 +21,6 @@ pub(crate) struct Scheduling {
 }
 
 impl Scheduling {
-    /// Completes the command that repeats a run. The argument and the result are the texts before and after the seed.
-    pub(crate) fn command_around_seed(&self, [before_seed, after_seed]: &[String; 2]) -> [String; 2] {
-        [format!("raftbox {before_seed} --seeds "), format!("{}{after_seed}", self.flags())]
-    }
-
     /// Formats these choices as flags of the command, each with a leading space.
     pub(crate) fn flags(&self) -> String {
         spaced(&self.words())

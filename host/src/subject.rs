@@ -3,9 +3,9 @@
 //! The command keeps a [`Subject`] as data. It becomes text only in the command lines that raftbox prints for people.
 
 use crate::Error;
-use crate::environment::spaced;
+use crate::environment::{quoted, spaced};
+use raftbox_toolchain::go::default_flags;
 use raftbox_toolchain::go::flags::Flags;
-use raftbox_toolchain::go::{SCHEDULE, default_flags};
 use raftbox_tools::error::wrong;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
@@ -46,8 +46,6 @@ pub(crate) struct Module {
 pub(crate) struct GoTests {
     /// The packages and the flags for `go test`.
     pub(crate) words: Vec<String>,
-    /// The version of the rules by which a seed orders and interrupts goroutines.
-    pub(crate) schedule: u8,
     pub(crate) no_tap: bool,
     pub(crate) no_watch: bool,
 }
@@ -74,6 +72,17 @@ impl Subject {
     pub(crate) fn command(&self) -> [String; 2] {
         let [before, after] = self.words();
         [spaced(&before).trim_start().to_owned(), spaced(&after)]
+    }
+
+    /// Returns the command that runs one seed: the texts before and after the seed. Each of the `flags` has a leading
+    /// space.
+    pub(crate) fn command_around_seed(&self, flags: &str) -> [String; 2] {
+        let [before, after] = self.command();
+        let start = match self {
+            Self::Scenario(name) => format!("raftbox run {} --seed ", quoted(name)),
+            _ => format!("raftbox {before} --seeds "),
+        };
+        [start, format!("{flags}{after}")]
     }
 
     /// Returns the name by which a summary refers to it.
@@ -116,7 +125,7 @@ impl Module {
 
 impl GoTests {
     pub(crate) fn new(words: Vec<String>) -> Self {
-        Self { words, schedule: SCHEDULE, no_tap: false, no_watch: false }
+        Self { words, no_tap: false, no_watch: false }
     }
 
     /// Returns the flags of the build and of the tests.
@@ -124,7 +133,6 @@ impl GoTests {
         let default_words = default_flags().map_err(|failure| wrong(failure.to_string()))?;
         let mut flags = Flags::split(&[default_words, self.words.clone()].concat()).map_err(wrong)?;
         flags.is_unwatched = self.no_watch;
-        flags.schedule = Some(self.schedule);
         flags.tap = if self.no_tap { Some(false) } else { None };
         Ok(flags)
     }
@@ -138,8 +146,7 @@ impl GoTests {
         let package_count = self.words.iter().take_while(|word| !word.starts_with('-')).count();
         let (packages, go_flags) = self.words.split_at(package_count);
 
-        // With the schedule, the command gives the same run in later releases.
-        let mut after = vec!["--schedule".into(), self.schedule.to_string()];
+        let mut after = Vec::new();
         if self.no_watch {
             after.push("--no-watch".into());
         }

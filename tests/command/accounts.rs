@@ -208,7 +208,7 @@ fn the_faults_in_force_come_before_the_steps_and_a_kill_is_named() {
 #[test]
 fn a_run_that_passes_has_no_account() {
     let folder = folder(&ONE_CRASH.replace("'crash'", "'pause'").replace("'restart'", "'resume'"));
-    let (said, code) = folder.command("cluster @c.toml --likelihood --keep @kept");
+    let (said, code) = folder.command("cluster @c.toml --likelihood --save-files @kept");
     assert!(code == 0 && !said.contains("Account") && !said.contains("kept"), "{said}");
     assert_eq!(raftbox::Cluster::open(folder.path("c.toml")).unwrap().account(0).unwrap(), None);
 }

@@ -8,6 +8,7 @@ use super::{KEPT, Release};
 use raftbox::cli::{Surroundings, main_with};
 use raftbox::link::Written;
 use raftbox::scenario::Scenario;
+use raftbox_scenario::compat::schedule_flag::without_schedule;
 use raftbox_test_support::json::fields;
 use raftbox_test_support::manual::toml_blocks;
 use std::fs;
@@ -45,6 +46,9 @@ pub(crate) fn has(args: &[&str], wanted: &str) {
 #[test]
 fn every_flag_is_taken() {
     for line in KEPT.iter().flat_map(|release| release.flags.lines()) {
+        // These two flags are gone.
+        let words = Vec::from_iter(line.split(' ').map(|word| if word == "--keep" { "--save-files" } else { word }));
+        let line = &without_schedule(&words).join(" ");
         let args: Vec<&str> = line.split(' ').collect();
         if let Some(flags) = line.strip_prefix("go test ").or(line.strip_prefix("cargo test ")) {
             // Flags that raftbox does not know go to Go or cargo, so only its definitions tell which are known.
@@ -64,6 +68,14 @@ fn every_flag_is_taken() {
         // The error names the first unknown argument. If that is the added one, the command knows all earlier ones.
         let (_, err, code) = raftbox(&[args.as_slice(), &["--no-such-flag"]].concat());
         assert!(err.contains("unexpected argument '--no-such-flag'") && code == 2, "{line}: {err}");
+    }
+}
+
+#[test]
+fn the_flag_for_earlier_schedules_is_refused_with_advice() {
+    for flag in [&["--schedule", "7"][..], &["--schedule=3"]] {
+        let (_, err, code) = raftbox(&[&["go", "test", "./a"], flag].concat());
+        assert!(code == 2 && err.contains("--schedule") && err.contains("run the command without it"), "{err}");
     }
 }
 

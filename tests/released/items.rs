@@ -310,7 +310,7 @@ mod since_0_1_2 {
         is_entry as _,
     };
     use raftbox::check::{TRAP as _, assumptions as _, needs as _, programs as _};
-    use raftbox::cli::{Signal as _, signal as _, wrap_rustc as _};
+    use raftbox::cli::{Signal as _, signal as _};
     use raftbox::event::datagram::describe as _;
     use raftbox::event::draw::{Concern as _, Draw as _, Range as _, Ratio as _, key as _};
     use raftbox::event::{

@@ -86,6 +86,14 @@ fn continue_ledgers(release: &Release) {
 }
 
 #[test]
+fn the_commands_in_the_ledgers_of_go_tests_lose_their_schedule() {
+    for release in &KEPT[3..] {
+        let (out, err, code) = raftbox(&["merge", release.file("go-test.ledger").to_str().unwrap()]);
+        assert!(code == 1 && out.contains("raftbox go test") && !out.contains("--schedule"), "{out}{err}");
+    }
+}
+
+#[test]
 fn a_pack_gives_the_runs_in_the_ledger_of_its_sources() {
     let digests = |ledger: &Path| {
         let entry = |line: &str| serde_json::from_str::<serde_json::Value>(line).unwrap();

@@ -93,10 +93,7 @@ fn go_tests_are_found_repeated_and_drawn() {
     assert_has(&run_in(&folder, "replay", 1), &["--- FAIL: TestBad"]);
     assert_has(&run_in(&folder, "shrink", 1), &["fails without interruptions too"]);
     assert_has(&run_in(&folder, "show", 0), &["<svg", "planted"]);
-    assert_has(
-        &run_in(&folder, "test -run Good", 0),
-        &["--seeds 0..100 --budget 1m --schedule 7 -run Good", "ok  \ta\t"],
-    );
+    assert_has(&run_in(&folder, "test -run Good", 0), &["--seeds 0..100 --budget 1m -run Good", "ok  \ta\t"]);
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! Lets the built-in client behave as in earlier releases, so that their saved runs replay exactly.
 //!
 //! A run file has the client's configuration, but not its code. So the client must send and print exactly what it did
-//! in the release that saved the run. Each later change of its behaviour has a field in [`Quirks`], which turns it off.
+//! in the release that saved the run. Each change of its behaviour up to release 0.1.8 has a field in [`Quirks`], which
+//! turns it off. The list is closed, because a saved run now has its events and its accounts.
 //!
 //! Three kinds of load occur below. In a *burst*, all workers race for one key. A load spike lasts longer, and has
 //! short pauses. A *reader* is an extra worker that only reads, at one server. The *operator* is the simulated

@@ -64,7 +64,7 @@ pub(crate) trait Network {
     fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: Nanos) -> SyscallResult;
     /// Closes a listener or a connection.
     fn close(&mut self, socket: SocketId, now: Nanos);
-    /// Sets an option of a connection. See `host/toolchain/go/v0_1_3/options.go` for the numbers.
+    /// Sets an option of a connection. `net/tcp/options.rs` has the numbers.
     fn set_option(&mut self, _socket: SocketId, _option: u32, _value: u64) -> SyscallResult {
         Err(Errno::NotSupported.into())
     }

@@ -5,9 +5,6 @@
 //! bugs show there, and no single other schedule finds all bugs. So each seed draws its own [`Schedule`], the user can
 //! override parts of it, and the kernel applies it. Seed 0 has the usual one.
 //!
-//! These rules have versions, called "schedule 3" and so on. A program keeps the version that it was built for, so that
-//! saved runs repeat.
-//!
 //! | file | contents |
 //! |---|---|
 //! | `choices` | the random numbers of a process, and the order of its goroutines |
@@ -51,8 +48,7 @@ pub struct Schedule {
     /// The strategy that chooses where goroutines are preempted. It needs a program that was built with such points.
     #[serde(skip)]
     pub interrupt: Strategy,
-    /// The most nanoseconds for which an interrupted goroutine is delayed while time goes on. Versions before 3 lack
-    /// this.
+    /// The most nanoseconds for which an interrupted goroutine is delayed while time goes on.
     #[serde(skip)]
     pub late: u64,
     /// The most nanoseconds for which a goroutine or thread that never waits is paused at a time.
@@ -67,12 +63,9 @@ pub struct Schedule {
     /// With [`Variation::Clock`]: the nanoseconds from the start of the run to the next full hour.
     #[serde(skip)]
     pub until_full_hour: u64,
-    /// Whether a loop is paused only if it seems to wait, as in `compat::v0_1_4`. Programs for schedule 4 need this.
+    /// Whether a loop is paused only if it seems to wait, as in `compat::v0_1_4`. Saved runs up to that release need this.
     #[serde(skip)]
     pub guesses_waiting_loops: bool,
-    /// Only in schedule 4: the number of instructions that loops can run before they cost time.
-    #[serde(skip)]
-    pub free_work: u64,
 }
 
 /// The most nanoseconds by which a read moves the clock on the usual schedule.
@@ -97,7 +90,6 @@ impl Schedule {
         vary: Variations::NONE,
         until_full_hour: MILLISECOND,
         guesses_waiting_loops: false,
-        free_work: 0,
     };
 
     /// Returns the schedule that a seed draws for a test.
@@ -173,7 +165,7 @@ impl Schedule {
         if self.vary.has(Variation::Clock) { HOUR.cast_signed() - self.until_full_hour.cast_signed() } else { 0 }
     }
 
-    /// Returns the schedule with the rules of version 4 for loops, also for those that read the clock.
+    /// Returns the schedule with the rules of release 0.1.4 for loops, also for those that read the clock.
     pub(crate) fn with_guessed_loops(self) -> Self {
         Self { busy_look: self.look, guesses_waiting_loops: true, ..self }
     }

@@ -12,7 +12,6 @@ use crate::errno::SyscallResult;
 use crate::files::{Device, Disk, Files};
 use crate::nanos::Nanos;
 use crate::schedule::interrupt;
-use raftbox_scenario::schedule::Variations;
 use serde::{Deserialize, Serialize};
 use std::fmt::Display;
 use std::path::PathBuf;
@@ -53,14 +52,13 @@ pub struct Settings {
     /// The version of the simulated machine. A run file stores it once for all programs.
     #[serde(skip)]
     pub version: Version,
-    /// Whether the program was built for version 5 or later of the scheduling rules. Files that earlier releases saved
-    /// lack this key.
+    /// Whether the run has the scheduling rules of release 0.1.5 or later. Only older run files lack this key.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_schedule_5: bool,
-    /// The same for version 6.
+    /// The same for release 0.1.6.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_schedule_6: bool,
-    /// The same for version 7.
+    /// The same for release 0.1.7.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_schedule_7: bool,
 
@@ -160,16 +158,13 @@ impl Settings {
         }
     }
 
-    /// Returns the wanted variations (legal but rare behaviours) that the program's version of the schedule has.
-    #[must_use]
-    pub fn supported_variations(&self, wanted: Variations) -> Variations {
-        self.quirks().supported_variations(wanted)
-    }
-
-    /// Whether the machine only guesses which loops wait, so that its pauses can make a correct test time out.
-    #[must_use]
-    pub fn guesses_waiting_loops(&self) -> bool {
-        self.quirks().guesses_waiting_loops
+    /// Drops the stored versions. The program of a pack needs this, because each of its seeds is a new run.
+    pub fn use_current_machine(&mut self) {
+        self.is_released_0_1_1 = false;
+        self.version = Version::CURRENT;
+        self.has_schedule_5 = true;
+        self.has_schedule_6 = true;
+        self.has_schedule_7 = true;
     }
 
     /// Returns the old behaviours that the stored versions stand for.

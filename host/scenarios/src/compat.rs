@@ -31,11 +31,11 @@
 //! | [`kept_releases`] | the built-in scenarios and guests of each release |
 //! | [`lesson`] | lessons in the format of release 0.1.3 |
 //! | `formats` | the identity of a run in each format of run files and links |
-//! | `schedules` | the variations that earlier versions of the schedule lack |
+//! | [`schedule_flag`] | drops the flag `--schedule` from stored commands |
 
 pub(crate) mod formats;
 pub mod kept_releases;
 pub mod lesson;
 pub mod released;
-mod schedules;
+pub mod schedule_flag;
 pub mod stored;

@@ -14,6 +14,7 @@
 //! is a shrunk *walk*, a sequence of random steps. Its scenario is written into the kept file, above `[kept]`. The
 //! manual is generated from the comments of the fields.
 
+use crate::compat::schedule_flag::without_schedule;
 use crate::mistake::{Checked, Mistake, WrongKey, describe_unknown, find, wrong_key};
 use crate::situation::Situation;
 use crate::{Pace, reader, schedule};
@@ -112,7 +113,10 @@ impl Kept {
         let Some(table) = other_keys.remove(TABLE) else {
             return Err(mistake(TABLE, "there is no table [kept]; `raftbox keep` writes such a file".into()));
         };
-        let KeptTables { kept } = reader::read_table(file, text, Table::from_iter([(TABLE.into(), table)]))?;
+        let KeptTables { mut kept } = reader::read_table(file, text, Table::from_iter([(TABLE.into(), table)]))?;
+        if kept.test.first().is_some_and(|tool| tool == "go") {
+            kept.test = without_schedule(&kept.test);
+        }
 
         // The scenario is a prefix of the text, so its mistakes get the right lines.
         let mut own_scenario = None;

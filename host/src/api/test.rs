@@ -3,15 +3,15 @@
 //! It builds each test program as a `Binary`, and compiles that to a `Runner`, which does the work. A package can have
 //! several programs. The *scope* of an outcome lists what a seed has tested, and what it has left out.
 
-use crate::environment::{Environment, quoted, spaced};
+use crate::environment::Environment;
 use crate::scheduling::Scheduling;
+use crate::subject::{GoTests, Module, Subject};
 use crate::test::{Compiled, RunObserver, Runner, build, count};
 use crate::test_binary::{Binary, Language};
 use crate::tool::Tool;
 use crate::{Error, Outcome, Search, pack};
 use raftbox_sim::bug;
 use raftbox_toolchain::census::Census;
-use raftbox_toolchain::go::SCHEDULE;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_tools::error::wrong;
 use std::ops::Range;
@@ -43,9 +43,8 @@ pub struct Test {
 /// The test programs as WebAssembly, before their compilation to machine code.
 struct BuiltBinaries {
     binaries: Vec<Binary>,
-    /// The command that repeats a seed is `raftbox BEFORE --seeds 7 AFTER`. It is printed with each failure.
-    command_before_seed: String,
-    command_after_seed: String,
+    /// The tests as the command names them. Each failure is printed with the command that repeats its seed.
+    subject: Subject,
 }
 
 /// Ignores the single runs of a seed. Only the command line tool needs more than the outcome.
@@ -171,13 +170,12 @@ impl Test {
     fn build_runners(&self) -> Result<Vec<Runner>, Error> {
         let environment = Environment::of_library();
         let built = self.build_binaries(&environment)?;
-        let command = [built.command_before_seed, built.command_after_seed];
 
         // The build leaves out tests that raftbox cannot run. A program with no other tests gets no runner.
         let mut runners = Vec::new();
         let mut left_out = Vec::new();
         for binary in built.binaries {
-            match binary.compile(command.clone(), Scheduling::default(), &environment)? {
+            match binary.compile(built.subject.clone(), Scheduling::default(), &environment)? {
                 Compiled::Tests(mut runner) => {
                     left_out.append(&mut runner.binary.left_out);
                     runners.push(*runner);
@@ -204,35 +202,29 @@ impl Test {
     fn build_binaries(&self, environment: &Environment) -> Result<BuiltBinaries, Error> {
         let path = self.path.to_string_lossy();
         let warnings = &mut std::io::stderr();
-        // Each flag gets a leading space.
-        let flags = spaced(&self.flags);
 
         match self.language {
             Language::Go => {
-                let folder_flag = format!("-C={path}");
-                let mut args = vec![folder_flag.clone()];
+                let mut args = vec![format!("-C={path}")];
                 args.extend_from_slice(&self.flags);
                 let go_flags = Flags::split(&args).map_err(wrong)?;
                 Ok(BuiltBinaries {
                     binaries: build::build_go_packages(&go_flags, environment, warnings)?,
-                    command_before_seed: format!("go test {}", quoted(&folder_flag)),
-                    // With the version of the schedule, the command gives the same run in later releases.
-                    command_after_seed: format!(" --schedule {SCHEDULE}{flags}"),
+                    subject: Subject::Go(GoTests::new(args)),
                 })
             }
             Language::Rust => {
-                let manifest = quoted(&self.path.join("Cargo.toml").to_string_lossy());
+                let manifest = self.path.join("Cargo.toml").to_string_lossy().into_owned();
+                let mut args = vec!["--manifest-path".to_owned(), manifest];
+                args.extend_from_slice(&self.flags);
                 Ok(BuiltBinaries {
                     binaries: build::build_cargo_tests(&self.path, &self.flags, environment, warnings)?,
-                    command_before_seed: format!("cargo test --manifest-path {manifest}"),
-                    command_after_seed: flags,
+                    subject: Subject::Cargo(args),
                 })
             }
             Language::Wasi => Ok(BuiltBinaries {
                 binaries: build::read_command_or_pack(&self.path, &self.flags, &[], Path::new("."))?,
-                command_before_seed: format!("test {}", quoted(&path)),
-                // The program's own arguments follow a separate `--`.
-                command_after_seed: if flags.is_empty() { String::new() } else { format!(" --{flags}") },
+                subject: Subject::Module(Module { args: self.flags.clone(), ..Module::new(self.path.clone()) }),
             }),
         }
     }

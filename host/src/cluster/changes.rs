@@ -53,7 +53,7 @@ impl Changes {
             name: name.to_owned(),
             // The number of nodes is unknown until the scenario is read.
             scenario: (name.to_owned(), 0),
-            command: Some(self.command_around_seed(&self.subject_to_repeat(tool, name))),
+            command: Some(self.subject_to_repeat(tool, name).command_around_seed(&self.flags())),
             flags: self.flags(),
             ..About::default()
         }
@@ -67,16 +67,6 @@ impl Changes {
         } else {
             Subject::Scenario(name.to_owned())
         }
-    }
-
-    /// Returns the command that runs one seed with these changes: the texts before and after the seed.
-    pub(crate) fn command_around_seed(&self, subject: &Subject) -> [String; 2] {
-        let [before, after] = subject.command();
-        let start = match subject {
-            Subject::Scenario(name) => format!("raftbox run {} --seed ", quoted(name)),
-            _ => format!("raftbox {before} --seeds "),
-        };
-        [start, self.flags() + &after]
     }
 
     /// Returns the changes that the user's flags make, without those of a kept file.

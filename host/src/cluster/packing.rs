@@ -35,7 +35,7 @@ pub(super) fn compile(packed: PackedNodes, scenario: &Scenario, environment: &En
     let PackedNodes { file, guest_names, parts, .. } = packed;
     if scenario.has_programs() {
         let servers = PackedServers::read(parts).ok_or_else(|| pack::damaged_error(&file))?;
-        return servers.compile(environment).map(Nodes::Programs);
+        return servers.on_current_machine().compile(environment).map(Nodes::Programs);
     }
 
     let mut modules = Vec::new();

@@ -102,6 +102,13 @@ impl PackedServers {
         Some(Self { modules, host_state })
     }
 
+    /// Drops the stored version of the machine. A pack needs this, because each of its seeds is a new run.
+    pub(crate) fn on_current_machine(mut self) -> Self {
+        self.host_state.version = Version::CURRENT;
+        self.host_state.settings.iter_mut().for_each(Settings::use_current_machine);
+        self
+    }
+
     pub(crate) fn compile(self, environment: &Environment) -> Result<Servers, Error> {
         let HostState { settings, is_tested, version, machine, .. } = self.host_state;
         let servers = Servers::new(self.modules.into_iter().zip(settings).collect(), is_tested, environment)?;

@@ -5,8 +5,6 @@
 //! With an *adapter*, the user's functions that call the servers, the module of that adapter follows the configuration.
 //! The `Settings` describe the process: its arguments, its environment, and the host's files that it sees. It gets only
 //! those variables of the user's shell that its key `pass_env` names.
-//!
-//! Go programs use a patched standard library. The versions of that patch are numbered, and called *schedules*.
 
 use super::module_files;
 use crate::Error;
@@ -17,10 +15,10 @@ use raftbox_client::{Calls, Config, Dialect, Protocol};
 use raftbox_event::printable;
 use raftbox_observe::logs::progress::APPLIED;
 use raftbox_programs::Settings;
+use raftbox_scenario::compat::schedule_flag::without_schedule;
 use raftbox_scenario::placeholder;
 use raftbox_scenario::{self as scenario, Scenario, Setting, Source};
 use raftbox_toolchain::adapter::Operations;
-use raftbox_toolchain::go::SCHEDULE;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{Program, Unbuilt, harness};
 use raftbox_toolchain::surroundings::move_sources;
@@ -32,10 +30,6 @@ use std::path::Path;
 
 /// The flags with which Go builds the same program in any folder. Those of the user follow, and can undo them.
 const PORTABLE_FLAGS: [&str; 2] = ["-trimpath", "-buildvcs=false"];
-/// The start of an entry of `flags` that builds a Go program with the standard library of an earlier schedule.
-const SCHEDULE_FLAG: &str = "--schedule=";
-/// The first schedule whose library can run in a cluster.
-const FIRST_SCHEDULE: u8 = 3;
 
 /// Whether cargo builds the tests of a package. A cluster runs only its programs.
 const FOR_TESTS: bool = false;
@@ -296,28 +290,16 @@ fn default_run(folder: &Path) -> Option<String> {
     Some(manifest.get("package")?.get("default-run")?.as_str()?.to_owned())
 }
 
-/// Returns the schedule that the flags of a Go program name, if they name one.
-fn schedule_in(words: &[String]) -> Result<Option<u8>, Error> {
-    let Some(text) = words.iter().rev().find_map(|word| word.strip_prefix(SCHEDULE_FLAG)) else { return Ok(None) };
-    match text.parse() {
-        Ok(schedule @ FIRST_SCHEDULE..=SCHEDULE) => Ok(Some(schedule)),
-        _ => Err(wrong(format!(
-            "`flags` has {SCHEDULE_FLAG}{text}; expected a number from {FIRST_SCHEDULE} to {SCHEDULE}"
-        ))),
-    }
-}
-
 /// Returns the flags that build the Go package in `path`.
 fn go_flags(path: &Path, source: &scenario::Program, is_test: bool) -> Result<Flags, Error> {
     let mut words = Vec::new();
     if !is_test {
         words.extend(PORTABLE_FLAGS.map(str::to_owned));
     }
-    words.extend(source.flags.iter().filter(|word| !word.starts_with(SCHEDULE_FLAG)).cloned());
+    // The plan of a saved run keeps all its flags, because its digest covers them.
+    words.extend(without_schedule(&source.flags));
 
     let mut flags = Flags::split(&words).map_err(wrong)?;
-    flags.schedule = schedule_in(&source.flags)?;
-    flags.is_for_cluster = true;
     flags.is_adapter = source.is_adapter();
     flags.tap = source.tap;
 
@@ -375,7 +357,7 @@ fn build_go(
     };
 
     let mut settings = layout.settings(&module, &flags, NO_VARIABLES);
-    if is_test && flags.tests_overlap() {
+    if is_test {
         harness::allow_overlap(&mut settings, &module);
     }
     Ok(Compiled { module, settings, operations })

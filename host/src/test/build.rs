@@ -108,25 +108,19 @@ pub(crate) fn build_go_package(
         )?;
     }
 
-    // By default, both of these are true. `--schedule` can switch them off: it selects the rules of an earlier release,
-    // so that the seeds of that release repeat.
-    let isolates_tests = flags.is_steady();
-    let imitates_go_test = flags.tests_overlap();
-
     let module = module.unwrap_or_default();
     let shell = variables();
     let mut settings = go.layout(package).settings(&module, flags, &shell);
     settings.inherited = inherited_names(&settings, &shell);
-    if imitates_go_test {
-        // Under `go test`, the program is a file with an absolute path, and tests with `t.Parallel` overlap.
-        harness::install(&mut settings);
-        harness::allow_overlap(&mut settings, &module);
-    }
+
+    // Under `go test`, the program is a file with an absolute path, and tests with `t.Parallel` overlap.
+    harness::install(&mut settings);
+    harness::allow_overlap(&mut settings, &module);
 
     let binary = Binary {
         is_verbose: flags.is_verbose,
-        runs_apart: isolates_tests,
-        also_together: imitates_go_test,
+        runs_apart: true,
+        also_together: true,
         repeats: flags.repeats_tests(),
         left_out,
         ..Binary::new(name.clone(), Language::Go, module, settings)

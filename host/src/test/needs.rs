@@ -44,8 +44,7 @@ impl Runner {
     pub(crate) fn find_failure_conditions(&self, seed: u64, test: &str) -> Result<Vec<FailureCondition>, Abort> {
         // Keep only the variations that can affect this program. TCP is cut only between the machines of a cluster.
         let mut schedule = Schedule::for_test(seed).with_overrides(&self.scheduling.overrides);
-        let supported = self.binary.settings.supported_variations(schedule.vary);
-        schedule.vary = supported.iter().filter(|variation| !variation.cuts_tcp()).collect();
+        schedule.vary = schedule.vary.iter().filter(|variation| !variation.cuts_tcp()).collect();
         let suspects = match self.binary.language {
             // These two change only the behaviour of Rust's standard library.
             Language::Go => schedule.vary.without(Variation::Wakeups).without(Variation::WeakCas),

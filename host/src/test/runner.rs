@@ -6,7 +6,7 @@
 //! - An *instance* is one execution of the program, on a fresh simulated machine. Where possible, each test gets its
 //!   own instance. A [`Run`] holds the output and the exit status of one instance, or the sum of several.
 //! - A *schedule* decides the order of threads, their delays, and their *interruptions*, which are forced switches to
-//!   another thread. The seed draws it. Its rules have versions, and "schedule 5" means version 5.
+//!   another thread. The seed draws it.
 //! - A *lab* is a student's Raft with the tests of a university course. A *watcher* checks its RPCs while it runs.
 //! - A [`Judge`] starts the instances, and can amend their failures. Only the judge of a lab amends any.
 //! - A [`Census`] counts the tests that ran, and lists those that did not. A seed without any test must not pass.
@@ -20,9 +20,9 @@ use super::kept_test::KeptTest;
 use super::lab::{self, LabJudge};
 use super::{go, go_output, raft};
 use crate::Error;
-use crate::compat::v0_1_4;
 use crate::environment::{ENDS_SEEDS, Environment};
 use crate::scheduling::{FaultSteps, Scheduling};
+use crate::subject::Subject;
 use crate::test_binary::{Binary, Language};
 use raftbox_check::{OWN_PROPERTIES, assertions, reasons};
 use raftbox_course::{Names as RpcFieldNames, Report as LabReport};
@@ -73,8 +73,8 @@ pub(crate) struct Runner {
     /// The student's names for the fields of RPCs. `None` unless the program is a lab.
     pub(super) lab_field_names: Option<RpcFieldNames>,
     pub(super) scheduling: Scheduling,
-    /// The user's words before and after the seed and the schedule, such as `["go test", " -run TestPop"]`.
-    pub(super) command: [String; 2],
+    /// The tests as the user has named them, for the command that repeats a seed.
+    pub(super) subject: Subject,
     /// The test that must run, if the search is that of a kept file.
     pub(crate) kept_test: Option<KeptTest>,
     /// The probes in `program`, if it counts its lines.
@@ -117,7 +117,7 @@ impl Binary {
     /// Compiles the program to machine code, and lists its tests.
     pub(crate) fn compile(
         mut self,
-        command: [String; 2],
+        subject: Subject,
         scheduling: Scheduling,
         environment: &Environment,
     ) -> Result<Compiled, Error> {
@@ -129,7 +129,7 @@ impl Binary {
             return Ok(Compiled::Nothing(self.left_out));
         }
 
-        self.check_variations(scheduling.overrides.vary.unwrap_or_default())?;
+        check_variations(scheduling.overrides.vary.unwrap_or_default())?;
         let program = environment.compile(&self.name, &self.module)?;
 
         // Only a lab reports its RPCs to the host.
@@ -152,23 +152,10 @@ impl Binary {
             go_counter: GoCounter::default(),
             lab_field_names,
             scheduling,
-            command,
+            subject,
             kept_test: None,
             probes: None,
         })))
-    }
-
-    /// Rejects a `--vary` that would have no effect. It asks for legal but rare behaviours, such as a reused port.
-    fn check_variations(&self, requested: Variations) -> Result<(), Error> {
-        if let Some(kind) = requested.iter().find(|kind| kind.cuts_tcp()) {
-            return Err(wrong(format!("--vary {kind} applies only between the machines of a cluster")));
-        }
-        if self.settings.supported_variations(requested) != requested {
-            let version = requested.first_schedule();
-            let name = &self.name;
-            return Err(wrong(format!("--vary needs schedule {version}, but {name} was built for an earlier one")));
-        }
-        Ok(())
     }
 
     /// Asks the program for its tests, so that each can run alone. Without such a list, the program runs as a whole.
@@ -196,6 +183,14 @@ impl Binary {
     }
 }
 
+/// Rejects a `--vary` that would have no effect. It asks for legal but rare behaviours, such as a reused port.
+fn check_variations(requested: Variations) -> Result<(), Error> {
+    match requested.iter().find(|kind| kind.cuts_tcp()) {
+        Some(kind) => Err(wrong(format!("--vary {kind} applies only between the machines of a cluster"))),
+        None => Ok(()),
+    }
+}
+
 impl Runner {
     /// Whether the program is the lab of a course.
     pub(crate) fn is_lab(&self) -> bool {
@@ -204,7 +199,7 @@ impl Runner {
 
     /// Returns the command that repeats a seed.
     pub(crate) fn command_for_seed(&self, seed: u64) -> String {
-        self.scheduling.command_around_seed(&self.command).join(&seed.to_string())
+        self.subject.command_around_seed(&self.scheduling.flags()).join(&seed.to_string())
     }
 
     /// Returns the settings of an ordinary run. It has the user's interruptions, if any, and ends early on Ctrl-C.
@@ -311,18 +306,11 @@ impl Runner {
         seed: u64,
         schedule: Schedule,
     ) -> Result<(Run, J::Notes), ProgramError> {
-        // The machine pauses a loop that never waits. Under schedule 4, that can make a correct test time out. Such a
-        // test gets a second try, unless the user has chosen the pauses.
-        let mut result = if !settings.guesses_waiting_loops() || self.scheduling.overrides.loop_pause.is_some() {
-            judge.run(&self.program, settings, seed, schedule)
-        } else {
-            v0_1_4::run_fairly(judge, &self.program, settings, seed, schedule)
-        };
+        let mut result = judge.run(&self.program, settings, seed, schedule);
 
         // If a test passes, its paused loops are not reported.
         if let Ok((run, _)) = &mut result
             && run.ending == Ending::Exit(0)
-            && !settings.guesses_waiting_loops()
         {
             run.loops.clear();
         }
@@ -370,7 +358,6 @@ impl Runner {
 
     /// Returns the reruns that a seed needs, after its tests have passed in `elapsed` of virtual time.
     fn shared_reruns(&self, seed: u64, elapsed: Nanos, settings: &Settings) -> &'static [SharedRerun] {
-        // Only Go programs of schedule 4 or later have `also_together`.
         if !self.binary.also_together || self.lab_field_names.is_some() {
             return &[];
         }
@@ -487,7 +474,7 @@ impl Runner {
             go_counter: GoCounter::default(),
             lab_field_names: self.lab_field_names.clone(),
             scheduling,
-            command: self.command.clone(),
+            subject: self.subject.clone(),
             kept_test: None,
             probes: None,
         }

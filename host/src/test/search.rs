@@ -45,7 +45,7 @@ impl Runner {
             tool: tool.name().to_owned(),
             name: comma_separated(runners, |binary| binary.name.clone()),
             scenario: (comma_separated(runners, Binary::package), 0),
-            command: Some(first.scheduling.command_around_seed(&first.command)),
+            command: Some(first.subject.command_around_seed(&first.scheduling.flags())),
             scope: scope_of_builds(runners.iter().map(|runner| &runner.binary.module)),
             ..About::default()
         };
@@ -206,7 +206,7 @@ impl OutcomeBuilder {
         self.census.add(census);
         self.census.left_out.extend_from_slice(&runner.binary.left_out);
 
-        // Record all that weakens a pass: rules that were off, loops that were paused, and failures that were excused.
+        // Record all that weakens a pass: rules that were off, and loops that were paused.
         let scope = &mut outcome.tally.recorded;
         for disabled in &lab_report.off {
             // The sum of several seeds keeps one reason for each name.
@@ -217,10 +217,6 @@ impl OutcomeBuilder {
         }
         add_missing_inputs(scope, &runner.binary.settings, &run);
         raft::add_to_scope(scope, &run, seed, runner.scheduling.is_strict);
-        if run.excused > 0 {
-            let item = Item { seed: Some(seed), ..Item::counted(run.excused).because("--loop-pause 10ms") };
-            scope.add(Topic::Excused, "passed again without the pauses of a loop", item);
-        }
 
         observer(run, lab_report);
         Ok(())

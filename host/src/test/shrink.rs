@@ -82,7 +82,7 @@ impl Runner {
         let last = runner.run_with_interruptions(seed, story_plan)?;
 
         // `command_around_seed` returns the texts before and after the seed, so `join` puts the seed between them.
-        let mut command = scheduling.command_around_seed(&self.command).join(&seed.to_string());
+        let mut command = self.subject.command_around_seed(&scheduling.flags()).join(&seed.to_string());
         if let Some(pattern) = &go_pattern {
             command += &format!(" -run {}", quoted(pattern));
         }

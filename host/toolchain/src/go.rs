@@ -95,10 +95,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use version::GoVersion;
 
-/// The newest version of the *schedule*: the rules that turn a seed into the timing and order of goroutines.
-/// [`crate::compat`] describes the earlier versions.
-pub const SCHEDULE: u8 = 7;
-
 /// The user's Go, with the overlay that adapts its standard library. Clones share their warnings and inputs.
 #[derive(Clone, Debug)]
 pub struct Toolchain {

@@ -86,7 +86,6 @@ released! {
             args: B, environment: &Environment, out: &mut dyn io::Write, err: &mut dyn io::Write
         ) -> u8;
         fn signal(signal: Signal) -> bool;
-        fn wrap_rustc() -> Option<i32>;
         struct Environment { width: Option<usize>, cache: Option<PathBuf>, checkout: Option<PathBuf>, progress: bool }
         impl Environment: Clone, Debug, Default, Send, Sync {
             fn of_this_process() -> Environment;

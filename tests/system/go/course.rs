@@ -129,11 +129,9 @@ fn each_rule_fires_and_names_its_place() {
 
 /// Returns the output of a seed of `--faults` with the trace of the Raft, and its account, which must be true and have
 /// a legible picture.
-///
-/// `--schedule 6` selects the random choices of an earlier release, so each seed keeps its run.
 fn traced(bug: &str, seed: &str, width: u16) -> (String, String) {
     let (folder, pictures) = (in_checkout(LAB).join("raft"), tempfile::tempdir().unwrap());
-    let mut command = test_in("raft", bug, &format!("--faults --schedule 6 --seeds {seed} --width={width} --report"));
+    let mut command = test_in("raft", bug, &format!("--faults --seeds {seed} --width={width} --report"));
     let (said, _) = output(command.arg(pictures.path().join("a.md")).env("COURSE_TRACE", "1"));
     let picture = fs::read_to_string(pictures.path().join("a.svg")).unwrap_or_else(|_| panic!("{said}"));
     check_picture(&picture).unwrap_or_else(|why| panic!("{bug}, seed {seed}: {why}"));
@@ -147,7 +145,7 @@ fn each_line_of_an_account_is_true_and_only_a_wrong_step_is_marked() {
     let (folder, all) = (in_checkout(LAB).join("raft"), fs::read_to_string(in_checkout(LAB).join("bugs.tsv")).unwrap());
     let bugs = all.lines().skip(1).filter_map(|line| line.split('\t').next());
     for bug in bugs.filter(|_| std::env::var_os("COURSE_ALL").is_some()) {
-        let (said, _) = run(bug, "--faults --schedule 6 --seeds 0..1000 --fail-fast --budget 10s");
+        let (said, _) = run(bug, "--faults --seeds 0..1000 --fail-fast --budget 10s");
         let seed = said.split_once("✗ seed ").and_then(|(_, rest)| rest.split(':').next());
         println!(
             "{bug}: {:?}",

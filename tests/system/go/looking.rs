@@ -1,8 +1,8 @@
 //! Tests `raftbox go test` with the tests in `tests/programs/looking`.
 //!
 //! Looking into a failure must not change it: a seed gives the same run with `-v`, with more logging, and when its test
-//! runs alone. The other tests here cover timing, common flakes and the flags of `go test`. `--schedule=N` selects the
-//! random choices of an earlier release, and `--late` limits how long raftbox delays a goroutine.
+//! runs alone. The other tests here cover timing, common flakes and the flags of `go test`. `--late` limits how long
+//! raftbox delays a goroutine.
 
 use crate::tools::{command, needs_go, raftbox};
 use raftbox_test_support::in_checkout;
@@ -52,8 +52,6 @@ fn a_failure_stays_with_more_output_and_in_a_test_alone() {
     assert_eq!(failures(&FLAKY, &[&overlay]), plain);
     assert_eq!(BTreeMap::from_iter(FLAKY.iter().flat_map(|name| failures(&[name], &[]))), plain);
     assert!(test(&["-run=TestTimers", "-v", &overlay]).0.contains("2026/01/01 "), "the overlay logs");
-    // The control: in the earlier version, looking changes runs.
-    assert_ne!(failures(&FLAKY, &["--schedule=2", "-v"]), failures(&FLAKY, &["--schedule=2"]));
 }
 
 #[test]
@@ -102,14 +100,13 @@ fn tests_overlap_and_share_a_process_as_in_go_test() {
         ("-run=TestPair --seeds=0..3", 1, "two at once (with the other tests in one process)"),
         ("-run=TestPair --seeds=0..3 -parallel=1", 0, "ok "),
         ("-run=OnlyOnce -count=3", 1, "last run (when the tests run twice in one process)"),
-        ("-run=OnlyOnce -count=3", 1, "--seeds 0 --schedule 7 -count=2"),
+        ("-run=OnlyOnce -count=3", 1, "--seeds 0 -count=2"),
         ("-run=OnlyOnce --seeds=0..3", 0, "ok "),
         ("-run=OnlyOnce -count=2 --seeds=1", 0, "twice only in seed 0"),
         ("-run=TestTwin -count=2", 0, "2 seeds"),
         ("-run=TestLeak --seeds=2", 1, "after TestLeakFirst has completed"),
         ("-run=TestSlow -timeout=3s", 1, "test timed out after 3s"),
         ("-run=TestSlow -timeout=5s --seeds=0..3", 0, "ok "),
-        ("-run=OfSubtests|TestPair|TestLeak|TestSlow -timeout=3s --seeds=0..3 --schedule=3", 0, "ok "),
         ("overlap_test.go -run Word|TestLate -word given -v", 0, "PASS: TestWord"),
     ] {
         let (said, code) = test(&Vec::from_iter(words.split(' ')));
@@ -127,7 +124,7 @@ fn a_test_that_needs_an_earlier_one_passes_as_in_go_test() {
 #[test]
 fn the_files_of_a_failing_test_are_kept() {
     let kept = tempfile::tempdir().unwrap();
-    let (said, code) = test(&["-run=TestWritesFiles", "--keep", kept.path().to_str().unwrap()]);
+    let (said, code) = test(&["-run=TestWritesFiles", "--save-files", kept.path().to_str().unwrap()]);
     let files = said.lines().map(str::trim).filter(|line| line.ends_with("/report.html"));
     let texts = Vec::from_iter(files.map(|file| fs::read_to_string(file).unwrap()));
     assert!(code == 1 && texts == ["<p>what happened"; 2], "{said}");

@@ -49,7 +49,7 @@ fn a_server_with_files_for_linux_is_the_same_in_any_folder() {
         ]);
         // With other flags than those of a cluster, Go would compile its library again.
         let flags = Flags::split(&["-trimpath".into(), ".".into()]).unwrap();
-        let flags = Flags { folder: Some(folder.path().into()), schedule: Some(3), is_for_cluster: true, ..flags };
+        let flags = Flags { folder: Some(folder.path().into()), ..flags };
         let go = Toolchain::find(&cache().unwrap().join("go"), &flags).unwrap();
         go.build_program(&go.packages(&flags).unwrap()[0], &flags).unwrap()
     });

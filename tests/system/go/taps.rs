@@ -171,10 +171,8 @@ fn a_broken_rule_in_a_test_is_a_warning_unless_a_flag_asks_for_more() {
     assert!(words.contains("TestChangedEntries breaks") && words.contains("cannot tell their groups apart"), "{said}");
     let (said, code) = in_folder("tests/programs/ready", "go test --seeds 0..2 --strict-raft");
     assert!(code == 1 && said.contains("TestChangedEntries: log-matching") && !said.contains("TestRight"), "{said}");
-    for (flag, why) in [("--no-tap", "cannot be used with"), ("--schedule=2", "has no taps")] {
-        let (said, code) = in_folder("tests/programs/ready", &format!("go test --strict-raft {flag}"));
-        assert!(code == 2 && said.contains(why), "{said}");
-    }
+    let (said, code) = in_folder("tests/programs/ready", "go test --strict-raft --no-tap");
+    assert!(code == 2 && said.contains("cannot be used with"), "{said}");
 }
 
 /// Runs the server of the tap of hashicorp/raft with some switches. `rest` is the end of its cluster file.

@@ -1,7 +1,7 @@
 //! Tests `raftbox go test`, which runs Go tests under a seed.
 //!
 //! An *interruption* stops a goroutine at a point such as a lock, so that another one runs. Interruptions must find the
-//! concurrency bugs in `tests/programs/reported`. `--schedule=N` selects the random choices of an earlier release.
+//! concurrency bugs in `tests/programs/reported`.
 
 use crate::tools::{command, needs_go, output, raftbox};
 use raftbox_test_support::in_checkout;
@@ -57,14 +57,9 @@ fn interruptions_find_reported_bugs_and_explain_them() {
     assert!(std::fs::read_to_string(svg).unwrap().contains("interrupted before Mutex.Lock"));
 
     // The printed command repeats the failure. `again` has its flags, of which the first two words select the seed.
-    let again: Vec<&str> = last["command"].as_str().unwrap().split(' ').skip(4).take(6).collect();
+    let again: Vec<&str> = last["command"].as_str().unwrap().split(' ').skip(4).take(4).collect();
     assert_eq!((again[2], lock_order(&again).1), ("--interrupt", 1));
     assert_eq!(lock_order(&again[..2]).1, 1, "a single seed is the same run as in a range");
-    assert_eq!(lock_order(&[again[0], again[1], "--schedule=1"]).1, 0, "a seed of release 0.1.1 has no interruptions");
-    let (said, code) = lock_order(&["--seeds=0..100", "--schedule=2"]);
-    assert!(code == 1 && said.contains("--schedule 2"), "{said}");
-    let (said, code) = lock_order(&["--vary=ports", "--schedule=2"]);
-    assert!(code == 2 && said.contains("--vary needs schedule 5"), "{said}");
 }
 
 #[test]
@@ -80,7 +75,7 @@ fn go_is_asked_again_only_after_a_change() {
     write("a.go", "package main\nfunc main() { println(`first word`) }");
     std::thread::sleep(std::time::Duration::from_millis(2_100));
     let flags = Flags::split(&["-trimpath", "-buildvcs=false", "."].map(String::from)).unwrap();
-    let flags = Flags { folder: Some(folder.path().into()), schedule: Some(3), is_for_cluster: true, ..flags };
+    let flags = Flags { folder: Some(folder.path().into()), ..flags };
     let variables = Vec::from_iter(std::env::vars());
     // Returns whether the program has a text, and whether Go was asked.
     let build = |text: &str| {

@@ -1,14 +1,13 @@
 //! Turns the stored versions of a program into *quirks*: named old behaviours that its saved run needs.
 //!
-//! To change what programs can observe, add a field that describes the old behaviour, and set it for all released
-//! versions in [`Quirks::new`]. Even a wrong result usually stays as a quirk; `corrections` has the exceptions.
+//! The list is closed. It exists because earlier releases saved some runs without their events or their accounts. A
+//! saved run now has both, so a later change of the machine needs no quirk.
 //!
 //! A *note* is an event in which the simulated machine records a detail for raftbox's reports. A *fact* is a line in
-//! which a server reports its Raft state. A *schedule* has the rules for timing and preemption, which have version
-//! numbers of their own. A *variation* is a legal but rare behaviour of Linux or a library.
+//! which a server reports its Raft state. A *variation* is a legal but rare behaviour of Linux or a library.
 
 use super::version::Version;
-use raftbox_scenario::schedule::Variations;
+use raftbox_scenario::schedule::{Variation, Variations};
 
 /// The keys by which a run file says how old a program is. `Settings` describes them.
 #[derive(Clone, Copy)]
@@ -21,7 +20,7 @@ pub(crate) struct StoredVersions {
 }
 
 /// The old behaviours of a machine. All are off for a new program in a new run.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Quirks {
     // Only release 0.1.1.
     /// An exit code keeps all its bits, not only the last 8.
@@ -141,12 +140,12 @@ pub(crate) struct Quirks {
     /// Disks can fill the host's memory, and the other limits trap the program.
     pub(crate) fewer_limits: bool,
 
-    // Programs that were built for an earlier schedule.
+    // Runs that were saved with earlier rules for timing and preemption.
     /// Loops are paused by the rules in `v0_1_4`, and frequent reads of the clock get no shorter steps.
     pub(crate) guesses_waiting_loops: bool,
     /// A run shows no legal but rare behaviour, such as a reused port.
     pub(crate) no_variations: bool,
-    /// A run lacks the variations that schedule 6 has added.
+    /// A run lacks the variations of the clock and of TCP.
     pub(crate) fewer_variations: bool,
     /// The name of its function decides whether a seed interrupts a call site.
     pub(crate) keys_depend_on_names: bool,
@@ -236,9 +235,26 @@ impl Quirks {
         if self.no_variations {
             Variations::NONE
         } else if self.fewer_variations {
-            wanted.before_6()
+            wanted.iter().filter(|kind| !kind.cuts_tcp() && *kind != Variation::Clock).collect()
         } else {
             wanted
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Settings;
+
+    #[test]
+    fn a_new_run_has_no_quirk_even_with_the_program_of_an_old_pack() {
+        assert_eq!(Settings::new("new".into()).quirks(), Quirks::default());
+
+        let stored = r#"{"args":[],"environment":[],"mounts":[],"hosts":"","work":1,"timeout":1,"hashes":false}"#;
+        let mut settings = Settings { version: Version::V0_1_3, ..serde_json::from_str(stored).unwrap() };
+        assert_ne!(settings.quirks(), Quirks::default());
+        settings.use_current_machine();
+        assert_eq!(settings.quirks(), Quirks::default());
     }
 }

@@ -1,4 +1,4 @@
-//! The cost of a round in schedule 4, which guesses whether a loop waits for the time to pass.
+//! The cost of a round in the saved runs of release 0.1.4, which guessed whether a loop waits for the time to pass.
 
 /// The nanoseconds that [`PER`] instructions cost if the loop probably waits, and those for other loops.
 const COST: u64 = 32;
@@ -8,8 +8,7 @@ const PER: u64 = 4;
 const SOON: u64 = 2_000_000_000;
 /// So does one that reads the clock after fewer instructions.
 const TIGHT: u64 = 10_000;
-/// So does one that has run this many instructions, if it reads the clock or a timer is due within this time. That never holds in a
-/// run with free work.
+/// So does one that has run this many instructions, if it reads the clock or a timer is due within this time.
 const LONG: u64 = 300_000_000;
 const LATER: u64 = 60_000_000_000;
 /// The debt up to which a loop is not paused, in nanoseconds.
@@ -34,22 +33,11 @@ pub(crate) const SLICE_PAUSE: u64 = 1_000_000;
 pub(crate) struct Guess(u64);
 
 impl Guess {
-    /// Returns `None` during the first `free_work` instructions.
-    pub(crate) fn cost(
-        &mut self,
-        until_event: u64,
-        reads_clock: bool,
-        work: u64,
-        free_work: u64,
-    ) -> Option<GuessedCost> {
+    pub(crate) fn cost(&mut self, until_event: u64, reads_clock: bool, work: u64) -> GuessedCost {
         self.0 += work;
-        if self.0 < free_work {
-            return None;
-        }
-        let is_long = self.0 > LONG && free_work == 0;
-        let (soon, tight) = if is_long { (LATER, u64::MAX) } else { (SOON, TIGHT) };
+        let (soon, tight) = if self.0 > LONG { (LATER, u64::MAX) } else { (SOON, TIGHT) };
         let waits = until_event <= soon || reads_clock && work < tight;
         let nanos = work.min(ROUND_MAX) * if waits { COST } else { COST_OF_CALCULATION } / PER;
-        Some(GuessedCost { nanos, free: FREE, waits })
+        GuessedCost { nanos, free: FREE, waits }
     }
 }

@@ -21,7 +21,8 @@ impl Version {
     pub const V0_1_7: Self = Self(5);
     /// The machine of release 0.1.8.
     pub const V0_1_8: Self = Self(6);
-    /// The machine of new runs.
+    /// The machine of new runs. A release that changes the machine needs a new number, so that `replay` shows the
+    /// recorded events of earlier runs, and does not try to repeat them.
     pub const CURRENT: Self = Self::V0_1_8;
 }
 

@@ -37,8 +37,6 @@ pub struct Outcome {
     pub limits: Vec<(String, MachineLimit)>,
     /// The hidden or ignored files that it has looked for, and that its pack lacks. Each has names as in `limits`.
     pub withheld: Vec<(String, String)>,
-    /// The number of earlier runs that this one replaces, because they failed only after raftbox had paused a loop.
-    pub excused: u64,
     /// The files that it wrote, if the settings ask for them.
     pub files: Vec<WrittenFile>,
     /// The reports of its own assertions, once they are taken out of its output.
@@ -63,7 +61,6 @@ impl Outcome {
         self.memory = self.memory.rotate_left(1) ^ other.memory;
         self.memory_bytes = self.memory_bytes.max(other.memory_bytes);
         self.loops.extend(other.loops.iter().cloned());
-        self.excused += other.excused;
     }
 
     /// Returns the last limit that the instance of a test has reached.

@@ -98,17 +98,12 @@ impl Loops {
     /// Returns the pause after a round with `work` instructions.
     pub(crate) fn pause(&mut self, round: Round, work: u64, now: Nanos, schedule: &Schedule) -> Pause {
         let cost = if schedule.guesses_waiting_loops {
-            let guessed = self.guess.cost(round.until_event.as_nanos(), round.reads_clock, work, schedule.free_work);
-            guessed.map(|cost| Cost {
-                nanos: Nanos::new(cost.nanos),
-                head_start: Nanos::new(cost.free),
-                is_reported: cost.waits,
-            })
+            let guessed = self.guess.cost(round.until_event.as_nanos(), round.reads_clock, work);
+            Cost { nanos: Nanos::new(guessed.nanos), head_start: Nanos::new(guessed.free), is_reported: guessed.waits }
         } else {
             let nanos = Nanos::new(work).min(if round.is_slice { SLICE_COST_MAX } else { ROUND_COST_MAX });
-            Some(Cost { nanos, head_start: Nanos::new(schedule.head_start), is_reported: true })
+            Cost { nanos, head_start: Nanos::new(schedule.head_start), is_reported: true }
         };
-        let Some(cost) = cost else { return Pause { nanos: Nanos::ZERO, wants_location: false } };
 
         // The time since the last round has paid off a part of the owed time.
         let unpaid = self.owed_time.saturating_sub(now - self.last_round_at);
@@ -217,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn schedule_4_guesses_whether_a_loop_waits() {
+    fn a_saved_run_of_0_1_4_guesses_whether_a_loop_waits() {
         let paused_millis = |millions, work, timer, reads_clock| {
             paused(Schedule::USUAL.with_guessed_loops(), millions, work, timer, reads_clock)
         };

@@ -191,6 +191,7 @@ impl Scenario {
         // The web page starts no programs, and the scenario of a recorded run is complete.
         if let Some(program) = scenario.program.as_mut().filter(|_| !cfg!(target_family = "wasm")) {
             program.pass_on_keys();
+            scenario.drop_schedule_flags();
         }
         Ok((scenario, seed))
     }

@@ -3,8 +3,7 @@
 //! The command line mixes the flags of raftbox with those of `go test`. So [`Args`] takes all words, and [`Test`] later
 //! parses those of raftbox. `clap` turns the doc comments into the text of `--help`.
 //!
-//! The *schedule* is the set of rules by which a seed orders and interrupts goroutines. A *tap* is code that raftbox
-//! adds to a Raft library, to check the rules of Raft.
+//! A *tap* is code that raftbox adds to a Raft library, to check the rules of Raft.
 
 use super::course::Course;
 use super::help_texts::EXIT_CODES;
@@ -13,7 +12,6 @@ use super::request::Request;
 use super::tool_flags;
 use crate::Error;
 use crate::subject::{GoTests, Subject, join_tool_words};
-use raftbox_toolchain::go::SCHEDULE;
 use std::io::Write;
 
 const EXAMPLES: &str = "\
@@ -52,10 +50,10 @@ pub(crate) struct Test {
     pub(crate) packages: Vec<String>,
     #[command(flatten)]
     pub(crate) options: Options,
-    /// Version of the schedule: 6 is that of raftbox 0.1.6, and so on down to 1
-    #[arg(long, value_name = "VERSION", default_value_t = SCHEDULE, help_heading = "Schedule")]
-    #[arg(value_parser = clap::value_parser!(u8).range(1..=i64::from(SCHEDULE)))]
-    pub(crate) schedule: u8,
+    /// Only gives an error. Without it, Go would pass the flag on to the tests.
+    #[arg(long, hide = true, value_name = "N", value_parser = refuse_schedule)]
+    #[allow(dead_code, reason = "it never has a value")]
+    schedule: Option<u8>,
     /// Do not check the rules of Raft inside hashicorp/raft, etcd's raft and dragonboat
     #[arg(long, conflicts_with = "strict_raft", help_heading = "Run options")]
     no_tap: bool,
@@ -70,7 +68,6 @@ impl Test {
     pub(crate) fn into_request(self, tests: &GoTests, go_words: &[String]) -> Request {
         let tests = GoTests {
             words: join_tool_words(&tests.words, go_words),
-            schedule: if self.schedule == SCHEDULE { tests.schedule } else { self.schedule },
             no_tap: tests.no_tap || self.no_tap,
             no_watch: tests.no_watch || self.course.no_watch,
         };
@@ -82,6 +79,13 @@ impl Test {
         request.outputs.bug_report = self.course.bug_report;
         request
     }
+}
+
+fn refuse_schedule(_version: &str) -> Result<u8, &'static str> {
+    Err(
+        "this flag was removed; run the command without it. A seed from before raftbox 0.1.7 can give another run now, \
+        so search again with --seeds if it passes",
+    )
 }
 
 /// Parses the words after `go`. Returns `None` after it has printed the help.

@@ -60,7 +60,7 @@ pub(crate) struct Options {
     vary: Option<Variations>,
 
     /// Save the files that the first failing seed wrote, in a new folder below this one
-    #[arg(long, alias = "keep", value_name = "FOLDER", value_hint = ValueHint::DirPath, help_heading = "Files to write")]
+    #[arg(long, value_name = "FOLDER", value_hint = ValueHint::DirPath, help_heading = "Files to write")]
     pub(crate) save_files: Option<PathBuf>,
 
     #[command(flatten)]

@@ -45,10 +45,3 @@ pub(crate) fn run(
     session.run_all(binaries, subject, out, err)?;
     session.finish(out)
 }
-
-/// Always returns `None`. It remains for callers of release 0.1.2, in which cargo called `raftbox` in place of rustc.
-#[doc(hidden)]
-#[must_use]
-pub fn wrap_rustc() -> Option<i32> {
-    None
-}

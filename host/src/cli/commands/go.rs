@@ -1,10 +1,6 @@
 //! `go test`: builds the tests of Go packages with the user's Go, and runs them.
 //!
 //! A [`Session`] runs the seeds of each package as soon as it is built.
-//!
-//! The *schedule* is the set of rules by which a seed orders and interrupts goroutines. It has versions, so that a
-//! command from an earlier release still gives the same run. A *tap* is code that reports from inside a Raft library,
-//! for the rules of Raft.
 
 use super::session::Session;
 use crate::Error;
@@ -19,7 +15,6 @@ use crate::environment::Environment;
 use crate::subject::{GoTests, Subject};
 use crate::test::build::build_go_package;
 use crate::tool::Tool;
-use raftbox_toolchain::compat::Quirks;
 use raftbox_toolchain::debug::Variant;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{Package, Toolchain, Uncompiled};
@@ -39,7 +34,6 @@ pub(crate) fn run(
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     let flags = tests.flags()?;
-    let schedule = tests.schedule;
     let is_text = request.is_text();
 
     // The same seed always gives the same run, so `-count N` stands for N seeds.
@@ -49,7 +43,6 @@ pub(crate) fn run(
     {
         request.runs.seeds = Some(0..count.max(1));
     }
-    let scheduling = &request.runs.changes.scheduling;
 
     // Refuse wrong flags, and warn of doubtful ones, before the first build.
     let mut session = Session::new(Tool::GoTest, &request, environment, err)?;
@@ -60,13 +53,8 @@ pub(crate) fn run(
         let path = flags.folder.as_ref().map_or_else(|| file.clone(), |folder| folder.join(file));
         session.coverage.add_file(CoverFile::go_profile(&path)?);
     }
-    if Quirks::for_tests(schedule).no_interruptions
-        && (scheduling.overrides.interrupt.is_some() || request.outputs.shrink.is_wanted())
-    {
-        return Err(wrong("--schedule 1 has no interruptions; --interrupt and --shrink need a later one"));
-    }
-    if scheduling.is_strict && !flags.has_taps() {
-        return Err(wrong(format!("--schedule {schedule} has no taps; --strict-raft needs schedule 3 or a later one")));
+    if request.runs.changes.scheduling.is_strict && !flags.has_taps() {
+        return Err(wrong("--strict-raft needs the taps, which --no-tap leaves out"));
     }
     if is_text && flags.repeats_tests() && request.runs.seeds.as_ref().is_some_and(|seeds| !seeds.contains(&0)) {
         writeln!(out, "note: -count runs the tests twice only in seed 0, which --seeds leaves out")?;

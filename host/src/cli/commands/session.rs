@@ -140,7 +140,7 @@ impl<'a> Session<'a> {
 
         let about = self.describe_program(&binary.name, subject);
         let remark = if !has_tests && binary.language == Language::Go { "[no test files]" } else { "" };
-        match binary.compile(subject.command(), self.scheduling().clone(), self.environment)? {
+        match binary.compile(subject.clone(), self.scheduling().clone(), self.environment)? {
             Compiled::Tests(mut runner) => {
                 self.has_lab |= runner.is_lab();
                 runner.kept_test.clone_from(&self.request.execution.reports.batch.kept_test);
@@ -383,8 +383,7 @@ impl<'a> Session<'a> {
     /// Describes the search of a program, which need not build or have tests. A ledger identifies it by its command.
     fn describe_program(&self, name: &str, subject: &Subject) -> About {
         // All programs of a command have the same invocation: the name and the flags of the first one.
-        let command = &subject.command();
-        let [_, flags] = command;
+        let [_, flags] = subject.command();
         let first_invocation = self.summaries.first().and_then(|first| first.about.invocation.clone());
         let node_count = 0;
         About {
@@ -393,7 +392,7 @@ impl<'a> Session<'a> {
             tool: self.tool.name().to_owned(),
             name: name.into(),
             scenario: (name.into(), node_count),
-            command: Some(self.scheduling().command_around_seed(command)),
+            command: Some(subject.command_around_seed(&self.scheduling().flags())),
             next: self.next_program.clone(),
             ..About::default()
         }

@@ -20,7 +20,7 @@ use crate::cli::results::report::Report;
 use crate::cluster::Built;
 use crate::environment::Environment;
 use crate::tool::Tool;
-use crate::{Error, Summary, compat};
+use crate::{Error, Summary};
 use raftbox_event::printable;
 use raftbox_tools::challenge::{self, Attempt};
 use raftbox_tools::search::Conclusion;
@@ -120,14 +120,14 @@ impl Footer<'_> {
             return json::print_run(report, &run, out);
         }
 
-        // For compatibility with release 0.1.2, a run of ordinary servers also has the JSON keys of a one-seed search.
+        // A run of programs also has some keys of a search with only its seed.
         let summary = Summary::from_failures(built.about(Tool::Hunt), 1, [(seed, report.failures())]);
+        let search = json::search(&summary, &[]);
         let mut run = serde_json::json!(run);
-        compat::v0_1_2::add_search_keys(
-            &mut run,
-            &json::search(&summary, &[]),
-            summary.about.reproduction_command(seed),
-        );
+        run["command"] = summary.about.reproduction_command(seed).into();
+        for key in ["program", "seeds", "failed", "wanted", "stopped", "causes", "coverage"] {
+            run[key] = search[key].clone();
+        }
         writeln!(out, "{run}")
     }
 }

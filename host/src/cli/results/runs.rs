@@ -43,7 +43,7 @@ impl Runs {
     /// Returns the command line that runs these seeds. A single seed needs no budget.
     pub(crate) fn command(&self, budget: Option<Span>) -> String {
         if let Some(seed) = self.chosen_seed() {
-            return self.changes.command_around_seed(&self.subject).join(&seed.to_string());
+            return self.subject.command_around_seed(&self.changes.flags()).join(&seed.to_string());
         }
 
         let [before, after] = self.subject.command();

@@ -43,7 +43,9 @@ impl<'a> LastTest<'a> {
         // next best.
         let mut candidates = Vec::new();
         for binary in binaries {
-            if let Compiled::Tests(runner) = binary.compile(Default::default(), scheduling.clone(), environment)? {
+            if let Compiled::Tests(runner) =
+                binary.compile(failure.runs.subject.clone(), scheduling.clone(), environment)?
+            {
                 let failed = runner.failed_tests(seed)?;
                 let test = failed.iter().find(|test| **test == failure.property).or(failed.first()).cloned();
                 candidates.push((test, runner));

@@ -28,8 +28,7 @@ impl Toolchain {
     pub(super) fn with_assertions(&self, package: &Package, flags: &Flags) -> Flags {
         let mut flags = flags.clone();
         let uses_sdk = std::fs::read_to_string(package.module.join("go.mod")).is_ok_and(|text| text.contains(MODULE));
-        // The SDK prints its assertions, so it needs the *steady* Go runtime, in which printing does not change a run.
-        if !uses_sdk || !flags.is_steady() {
+        if !uses_sdk {
             return flags;
         }
 

@@ -4,7 +4,6 @@
 //! [`.edits` files](crate::edit_list) in this crate's folder `go`. [`super::library`] has the verbs for the standard
 //! library, and [`crate::edit`] those for modules.
 
-use crate::compat::{Quirks, v0_1_3};
 use crate::edit_list::EditList;
 use crate::tested::Versions;
 
@@ -33,39 +32,35 @@ pub(super) const WATCH: EditList<'_> = edit_list!("watch.edits");
 /// The minor version of the first Go with the files that `copies.edits` needs.
 const FIRST_WITH_COPIES: u32 = 26;
 
-/// Returns the edits of the standard library, in the order in which they apply.
-///
-/// `quirks` names the differences of an earlier release of raftbox. A build that reproduces the runs of that release
-/// leaves out the newer edits. `minor_version` is that of Go.
-pub(super) fn for_library(quirks: Quirks, minor_version: u32, user_replaces_runtime: bool) -> Vec<EditList<'static>> {
-    let has_current_library = !quirks.library_of_0_1_3;
-    // Each list has the condition under which it applies.
-    let all = [
-        (edit_list!("scheduler.edits"), true),
-        (edit_list!("netpoll.edits"), true),
-        (SYSTEM, true),
-        (edit_list!("children.edits"), true),
-        (edit_list!("root.edits"), true),
-        (edit_list!("stack.edits"), true),
-        (edit_list!("name.edits"), true),
-        (edit_list!("network.edits"), has_current_library),
-        (v0_1_3::NETWORK_EDITS, quirks.library_of_0_1_3),
-        (edit_list!("zones.edits"), has_current_library),
-        (edit_list!("points.edits"), !quirks.no_interruptions),
-        (STEADY, !quirks.unsteady_runtime),
-        (WATCH, !quirks.unsteady_runtime),
-        (edit_list!("loops.edits"), !quirks.no_loop_pauses),
-        (edit_list!("slice.edits"), !quirks.slow_locks),
-        (edit_list!("gob.edits"), !quirks.slow_gob),
-        (edit_list!("library.edits"), has_current_library),
-        (edit_list!("copies.edits"), has_current_library && minor_version >= FIRST_WITH_COPIES),
-        (edit_list!("files.edits"), !quirks.no_file_races),
-        (edit_list!("yield.edits"), !quirks.slow_spin_locks),
-        (edit_list!("census.edits"), !quirks.no_census),
-        (edit_list!("seed.edits"), !user_replaces_runtime),
-        (edit_list!("syscall.edits"), true),
+/// Returns the edits of the standard library, in the order in which they apply. `minor_version` is that of Go.
+pub(super) fn for_library(minor_version: u32, user_replaces_runtime: bool) -> Vec<EditList<'static>> {
+    let mut lists = vec![
+        edit_list!("scheduler.edits"),
+        edit_list!("netpoll.edits"),
+        SYSTEM,
+        edit_list!("children.edits"),
+        edit_list!("root.edits"),
+        edit_list!("stack.edits"),
+        edit_list!("name.edits"),
+        edit_list!("network.edits"),
+        edit_list!("zones.edits"),
+        edit_list!("points.edits"),
+        STEADY,
+        WATCH,
+        edit_list!("loops.edits"),
+        edit_list!("slice.edits"),
+        edit_list!("gob.edits"),
+        edit_list!("library.edits"),
     ];
-    all.into_iter().filter(|(_, is_wanted)| *is_wanted).map(|(list, _)| list).collect()
+    if minor_version >= FIRST_WITH_COPIES {
+        lists.push(edit_list!("copies.edits"));
+    }
+    lists.extend([edit_list!("files.edits"), edit_list!("yield.edits"), edit_list!("census.edits")]);
+    if !user_replaces_runtime {
+        lists.push(edit_list!("seed.edits"));
+    }
+    lists.push(edit_list!("syscall.edits"));
+    lists
 }
 
 /// The edits of a third-party module whose files for Linux do not work as they are.
@@ -145,6 +140,6 @@ const ADDED_FILES: [(&str, &str); 37] = [
 
 /// Returns the text of one of raftbox's Go files.
 pub(super) fn own_file(name: &str) -> Option<String> {
-    let (_, text) = ADDED_FILES.iter().chain(&v0_1_3::ADDED_FILES).find(|(own_name, _)| *own_name == name)?;
+    let (_, text) = ADDED_FILES.iter().find(|(own_name, _)| *own_name == name)?;
     Some((*text).to_owned())
 }

@@ -15,7 +15,6 @@
 //!
 //! Go does not know `-addr`. The test must define such a custom flag.
 
-use crate::compat::Quirks;
 use std::path::PathBuf;
 
 /// The flags of the build that take a value.
@@ -116,11 +115,6 @@ pub struct Flags {
     pub wants_coverage: bool,
     /// The file of `-coverprofile`.
     pub cover_profile: Option<PathBuf>,
-    /// The version of the *schedule*: the rules that turn a seed into the timing and order of goroutines. An old
-    /// version reproduces the runs of an earlier release. `None` stands for the newest.
-    pub schedule: Option<u8>,
-    /// Whether the program runs as one machine of a simulated cluster.
-    pub is_for_cluster: bool,
     /// Whether the package is an [adapter](crate::adapter), which gets its `main` from raftbox.
     pub is_adapter: bool,
     /// Whether the Raft lab of a university course is built without the hooks that report its RPCs to raftbox.
@@ -223,38 +217,16 @@ impl Flags {
         self.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect()
     }
 
-    /// Returns the ways in which the chosen schedule differs from the newest one.
-    #[must_use]
-    pub fn quirks(&self) -> Quirks {
-        match self.schedule {
-            None => Quirks::default(),
-            Some(schedule) if self.is_for_cluster => Quirks::for_cluster(schedule),
-            Some(schedule) => Quirks::for_tests(schedule),
-        }
-    }
-
-    /// Whether the program gets the *steady* Go runtime, in which printing does not change a run.
-    #[must_use]
-    pub fn is_steady(&self) -> bool {
-        !self.quirks().unsteady_runtime
-    }
-
-    /// Whether Raft libraries are built with their taps, which need the steady runtime.
+    /// Whether Raft libraries are built with their taps.
     #[must_use]
     pub fn has_taps(&self) -> bool {
-        self.is_steady() && self.tap != Some(false)
-    }
-
-    /// Whether the tests overlap and share a process, as in `go test`.
-    #[must_use]
-    pub fn tests_overlap(&self) -> bool {
-        !self.quirks().no_test_overlap
+        self.tap != Some(false)
     }
 
     /// Whether seed 0 also runs the tests twice in one process, as plain `go test -count=2` does.
     #[must_use]
     pub fn repeats_tests(&self) -> bool {
-        !self.quirks().no_repeated_tests && self.count.is_some_and(|count| count > 1)
+        self.count.is_some_and(|count| count > 1)
     }
 }
 

@@ -124,7 +124,7 @@ impl Chooser<'_> {
     /// Edits the library of a Go, unless the cache has the result for the same files.
     fn adapt(&self, go: &Installation) -> Result<Adaptation, ProgramError> {
         let Self { env, flags, .. } = self;
-        let key = format!("{go:?} {:?} {:?} {} {}", flags.quirks(), flags.build, env.default_flags, env.experiments);
+        let key = format!("{go:?} {:?} {} {}", flags.build, env.default_flags, env.experiments);
         // The key does not cover the contents of the user's overlay, so nothing is cached with one.
         let memo = match self.cache_folder.parent() {
             Some(cache) if flags.overlay.is_none() => Memo::new(cache, &key),

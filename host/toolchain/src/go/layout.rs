@@ -35,16 +35,10 @@ impl Layout {
     #[must_use]
     pub fn settings(&self, wasm: &[u8], flags: &Flags, environment: &[(String, String)]) -> Settings {
         let name = self.path.rsplit('/').next().unwrap_or(&self.path);
-        let quirks = flags.quirks();
         let mut settings = Settings {
             // No timeout of raftbox: Go's own `-test.timeout` ends the test, and prints the stacks.
             timeout: u64::MAX,
             work: WORK_MAX,
-            // A *schedule* is a version of the rules that turn a seed into a run. A seed from an earlier release needs
-            // the schedule of that release, so it switches the newer ones off.
-            has_schedule_5: !quirks.host_before_schedule_5,
-            has_schedule_6: !quirks.host_before_schedule_6,
-            has_schedule_7: !quirks.host_before_schedule_7,
             mounts: self.mounts(),
             ..Settings::new(format!("{name}.test"))
         };
@@ -64,10 +58,7 @@ impl Layout {
             ("GODEBUG".into(), godebug),
         ]);
 
-        // The Antithesis SDK prints its assertions, so it needs the runtime in which printing does not change a run.
-        if flags.is_steady() {
-            surroundings::ask_for_assertions(&mut settings, wasm);
-        }
+        surroundings::ask_for_assertions(&mut settings, wasm);
         surroundings::pass_on(&mut settings, environment, wasm);
         settings
     }

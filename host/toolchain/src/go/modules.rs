@@ -70,8 +70,8 @@ impl Toolchain {
     ) -> Result<BuildOverlay, ProgramError> {
         // Failpoints and a course's hooks need raftbox's *steady* Go runtime, in which printing does not change a run.
         let is_test = kind == BuildKind::Tests;
-        let has_failpoints = !is_test && flags.is_steady() && self.has_edits(STEADY);
-        let can_hook_course = is_test && flags.is_steady() && !flags.is_unwatched && self.has_edits(WATCH);
+        let has_failpoints = !is_test && self.has_edits(STEADY);
+        let can_hook_course = is_test && !flags.is_unwatched && self.has_edits(WATCH);
 
         let mut builder = OverlayBuilder {
             toolchain: self,

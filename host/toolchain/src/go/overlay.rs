@@ -67,7 +67,7 @@ impl EditedLibrary {
             None => Map::new(),
         };
         let user_replaces_runtime = user_files.keys().any(|file| Path::new(file).starts_with(root.join("src/runtime")));
-        let lists = edits::for_library(flags.quirks(), version.minor(), user_replaces_runtime);
+        let lists = edits::for_library(version.minor(), user_replaces_runtime);
         Self::with_edits(root, lists, user_files, &flags.build_flags_without_vet(), context)
     }
 

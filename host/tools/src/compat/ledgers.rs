@@ -20,7 +20,9 @@ use crate::scope::{Absence, Item, Scope, Topic};
 use crate::search::About;
 use raftbox_scenario::Library;
 use raftbox_scenario::compat::kept_releases::RELEASES;
+use raftbox_scenario::compat::schedule_flag::without_schedule;
 use raftbox_scenario::plan::{Header, Plan, sha256};
+use serde::{Deserialize, Deserializer};
 use std::collections::BTreeMap;
 
 /// The information that the description of a search lacks, because an earlier release wrote it.
@@ -41,6 +43,19 @@ impl SearchQuirks {
 /// Returns the description to assume for lines of the formats 1 and 2, which do not describe their search.
 pub(crate) fn undescribed_search() -> About {
     About::default()
+}
+
+/// Reads the description of a search. Up to release 0.1.7, the command of a Go test had the flag `--schedule`.
+pub(crate) fn read_search<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<About>, D::Error> {
+    let mut search = Option::<About>::deserialize(deserializer)?;
+    if let Some(About { command: Some([before_seed, after_seed]), invocation, .. }) = &mut search
+        && before_seed.starts_with("raftbox go test")
+    {
+        for text in invocation.iter_mut().chain([after_seed]) {
+            *text = without_schedule(&Vec::from_iter(text.split(' '))).join(" ");
+        }
+    }
+    Ok(search)
 }
 
 /// The variant to assume for lines of format 3, which name none.

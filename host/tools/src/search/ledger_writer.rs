@@ -63,7 +63,7 @@ pub(super) struct Line {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     probes: FiredProbes,
     /// The first line that a search writes describes it, and so does a line without a result.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "compat::ledgers::read_search")]
     pub(super) search: Option<About>,
     /// Whether the search has ended because of its budget. An interrupted search has no such line.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

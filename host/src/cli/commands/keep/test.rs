@@ -109,7 +109,7 @@ mod tests {
             (
                 Subject::Go(GoTests::new(words("./q -run Pop -run=Push -args x"))),
                 "-run ^TestPop$",
-                "go test ./q --schedule 7 -run ^TestPop$ -args x",
+                "go test ./q -run ^TestPop$ -args x",
             ),
             (Subject::Cargo(words("-p q")), "--exact a::pop", "cargo test -p q -- --exact a::pop"),
             (Subject::Cargo(words("a::pop -- --exact")), "--exact a::pop", "cargo test -- --exact a::pop"),

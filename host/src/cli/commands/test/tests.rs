@@ -98,12 +98,12 @@ fn runs() -> impl Strategy<Value = Runs> {
                 (Subject::Module(module), of_test(scheduling))
             }
         ),
-        (tool_words("-args"), 1..=7_u8, any::<[bool; 2]>(), steps, scheduling()).prop_map(
-            move |(words, schedule, [no_tap, no_watch], fault_steps, scheduling)| {
+        (tool_words("-args"), any::<[bool; 2]>(), steps, scheduling()).prop_map(
+            move |(words, [no_tap, no_watch], fault_steps, scheduling)| {
                 // The parser refuses these two pairs of flags.
                 let no_tap = no_tap && !scheduling.is_strict;
                 let no_watch = no_watch && fault_steps.is_none();
-                let tests = GoTests { words, schedule, no_tap, no_watch };
+                let tests = GoTests { words, no_tap, no_watch };
                 (Subject::Go(tests), of_test(Scheduling { fault_steps, ..scheduling }))
             }
         ),
