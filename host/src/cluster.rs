@@ -15,6 +15,7 @@
 //! | `pitfalls` | warnings about a cluster file |
 //! | `packing` | moves built nodes into and out of the file of `--pack` |
 //! | `keep` | turns a failure into a regression test |
+//! | `saved_results` | saves a run with its accounts |
 //! | `inquiry`, `account`, `stacks` | run a seed again, to explain its failure |
 //! | `built` | a scenario with its compiled nodes |
 //! | `changes` | the user's changes of a scenario |
@@ -38,6 +39,7 @@ mod pace;
 mod packing;
 mod pitfalls;
 mod recipe;
+mod saved_results;
 pub(crate) mod scripts;
 mod servers;
 pub(crate) mod source;
@@ -47,4 +49,5 @@ pub(crate) use built::Built;
 pub(crate) use changes::Changes;
 pub(crate) use nodes::{Engine, Nodes, with_engine};
 pub(crate) use recipe::Recipe;
+pub(crate) use saved_results::SavedResults;
 pub(crate) use servers::Servers;

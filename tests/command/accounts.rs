@@ -13,7 +13,9 @@
 use raftbox_scenario::judgement::Failure;
 use raftbox_test_support::accounts::{check_picture, check_program_account};
 use raftbox_test_support::folder::Folder;
+use raftbox_test_support::saved_again::replay;
 use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart, module, with_file};
+use raftbox_tools::run_file::{PackedGuest, RunFile};
 use raftbox_tools::search::{About, Summary};
 use serde_json::Value;
 
@@ -44,18 +46,64 @@ fn each_command_tells_the_server_the_fault_and_the_lost_bytes() {
         let (said, code) = folder.command(command);
         let told = said.split_once("Account of seed").unwrap_or_else(|| panic!("{command}: {said}")).1;
         let told = told.split("\n\n").next().unwrap();
-        // A replay runs nothing else.
-        let needed =
-            if command.starts_with("replay") { "needed    not tried" } else { "needed    crash S2 at 1.000 s (" };
+        // A replay runs no trials, but its file has their results.
+        let needed = "needed    crash S2 at 1.000 s (";
         for fact in ["broken    S2 ends with exit code 20", "S2 crashes", "wal lost all its 3 bytes", needed] {
             assert!(code == 1 && told.contains(fact) && told.lines().count() <= 15, "{command}: no {fact:?} in {said}");
         }
         let json = account(&folder.command(&format!("{command} --format json")).0);
         assert!(json["server"] == "S2" && json["unknown"].is_string() && json["chain"][0]["at_us"].is_u64(), "{json}");
-        assert_eq!(json["needed"].is_null(), command.starts_with("replay"), "{json}");
+        assert!(json["needed"].is_string(), "{json}");
     }
     let library = raftbox::Cluster::open(folder.path("c.toml")).unwrap().account(0).unwrap().unwrap();
     assert_eq!((library.server.as_deref(), &*library.property), (Some("S2"), "programs-end-well"));
+}
+
+#[test]
+fn each_way_to_save_a_run_of_programs_saves_its_account() {
+    let folder = folder(ONE_CRASH);
+    let commands = [
+        ("run @c.toml --quiet --out @quiet.run", "quiet.run"),
+        ("cluster @c.toml --seeds 0..2 --out @search.run", "search.run"),
+        ("shrink @quiet.run --out @small.run", "small.run"),
+        ("test @c.toml --seeds 0..2 --artifacts @ci", "ci/failure.run"),
+    ];
+    for (command, _) in commands {
+        let (said, code) = folder.command(command);
+        assert_eq!(code, 1, "{command}: {said}");
+    }
+    raftbox::Cluster::open(folder.path("c.toml")).unwrap().save(0, folder.path("library.run")).unwrap();
+
+    for name in commands.map(|(_, name)| name).into_iter().chain(["library.run"]) {
+        let repeated = replay(&folder, &format!("@{name}"));
+
+        // A later release has another machine, on which the programs may not even start.
+        let file = RunFile::read(&std::fs::read(folder.path(name)).unwrap()).unwrap();
+        let mut results: Value = serde_json::from_slice(&file.guests().last().unwrap().unpack().unwrap()).unwrap();
+        results["machine"] = 1_000.into();
+        let mut parts = vec![PackedGuest::new(b"no program"); file.guests().len() - 1];
+        parts.push(PackedGuest::new(results.to_string().as_bytes()));
+        folder.write("other.run", file.with_guests(parts).write());
+
+        let recorded = replay(&folder, "@other.run");
+        assert!(repeated["repeated"] == true && recorded["repeated"] == false, "{name}: {recorded}");
+        for key in ["digest", "result", "failures", "accounts"] {
+            assert_eq!(recorded[key], repeated[key], "{name}: {key}");
+        }
+        assert!(recorded["accounts"].to_string().contains("wal lost all its 3 bytes"), "{name}: {recorded}");
+        let outcome = raftbox::Cluster::replay(folder.path("other.run")).unwrap();
+        assert_eq!(recorded["digest"], outcome.digest.to_string(), "{name}");
+    }
+}
+
+#[test]
+fn a_run_of_programs_cannot_be_saved_without_its_events() {
+    let folder = folder(ONE_CRASH);
+    for flag in ["--plan-only", "--causes-only"] {
+        let (said, code) = folder.command(&format!("run @c.toml --out @c.run {flag}"));
+        assert!(code == 2 && said.starts_with(&format!("error: {flag} is only for guests")), "{said}");
+        assert!(!std::path::Path::new(&folder.path("c.run")).exists());
+    }
 }
 
 /// Runs a command, and checks its account against the events of the run. Returns the account's lines, each as its mark

@@ -89,4 +89,11 @@ fn a_run_that_is_shrunk_keeps_its_machine() {
     let (out, err, _) = raftbox(&["shrink", saved.to_str().unwrap(), "--out", small.to_str().unwrap()]);
     assert!(small.exists(), "{out}{err}");
     assert_eq!(comparison(&replay(&small)), json!([true, null, []]));
+
+    // Without its last part, which has its accounts, the run must repeat.
+    let file = RunFile::read(&fs::read(&small).unwrap()).unwrap();
+    let code = file.guests().split_last().unwrap().1.to_vec();
+    fs::write(&small, file.with_guests(code).write()).unwrap();
+    let report = replay(&small);
+    assert_eq!((comparison(&report), &report["repeated"]), (json!([true, null, []]), &json!(true)));
 }

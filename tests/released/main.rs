@@ -8,6 +8,7 @@
 //! | `program` | a program as README, rustdoc and docs/reference/guests.md show it |
 //! | `files` | run files, links, ledgers and lessons |
 //! | `clusters` | saved runs of programs |
+//! | `saved_again` | `replay --out` saves each run in the current format |
 //! | `kept` | cluster files, and the regression tests that `raftbox keep` wrote |
 //! | `failures` | the digests of runs that fail, with their accounts |
 //! | `command` | flags, exit codes, scenario keys, and the fields of JSON and JUnit |
@@ -28,6 +29,7 @@ mod items;
 mod kept;
 mod program;
 mod reports;
+mod saved_again;
 
 use raftbox::scenario::release::{self, RELEASES};
 use std::fs;
@@ -100,4 +102,12 @@ impl Release {
 fn every_release_has_its_promises_here() {
     let kept: Vec<&str> = KEPT.iter().map(|release| release.version).collect();
     assert_eq!(kept, RELEASES.iter().map(|release| release.version).collect::<Vec<_>>());
+}
+
+#[test]
+fn the_format_tells_releases_with_the_same_node_apart() {
+    for release in KEPT {
+        let found = raftbox_scenario::compat::kept_releases::with_built_in_guest(release.kept().guest, release.format);
+        assert_eq!(found.map(|found| (found.version, found.format)), Some((release.version, release.format)));
+    }
 }

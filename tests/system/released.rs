@@ -4,6 +4,7 @@ use crate::tools::{command_in, folder_with, needs_go, output, raftbox, write_fil
 use raftbox::scenario::release::RELEASES;
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::json::{assert_replayed, lost_fields};
+use raftbox_test_support::saved_again::assert_saved_whole;
 use serde_json::{Value, json};
 
 #[test]
@@ -44,6 +45,18 @@ fn a_saved_cluster_without_events_repeats_its_failure() {
     assert_eq!(json!([report["same"], report["result"]]), json!([true, "failure"]), "{text}");
     let failure = &report["failures"][0];
     assert_eq!(json!([failure["property"], failure["event"]]), json!(["programs-end-well", 166]), "{text}");
+}
+
+#[test]
+fn saved_clusters_open_without_their_machines_after_they_are_saved_again() {
+    let runs = RELEASES[2..].iter().map(|release| format!("{}/go-cluster.run", release.version));
+    for run in runs.chain(["0.1.1/register-cluster.run".into()]) {
+        assert_saved_whole(&in_checkout("tests/released").join(run));
+    }
+
+    // Only a repetition finds source lines, so the new file must hold them.
+    let report = assert_saved_whole(&in_checkout("tests/released/0.1.7/go-exits-plan-cluster.run"));
+    assert!(report["accounts"][0]["chain"].to_string().contains("main.go"), "{report}");
 }
 
 #[test]

@@ -37,6 +37,7 @@
 //! | `source` | the places in the source |
 //! | `debugger` | the moments of the lines, and the first question for the debugger |
 //! | `lanes` | the spans and the messages around the lines |
+//! | `saved` | an account in a run file |
 //! | `brief` | its rows for one screen |
 //! | `text`, `markdown`, `picture` | an account for the terminal, as a report, and as SVG |
 
@@ -56,6 +57,7 @@ mod picture;
 mod quotation;
 mod reads;
 mod repeated_errors;
+mod saved;
 mod server_output;
 mod snapshots;
 mod source;
@@ -65,6 +67,7 @@ mod waits;
 
 pub use crate::account_line::Line;
 pub use account::{FailureAccount, LabHints};
+pub use saved::SavedAccount;
 #[doc(hidden)]
 pub use {
     crate::account_line::{Lane, Source, WRONG},

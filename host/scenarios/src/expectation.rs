@@ -37,7 +37,7 @@ pub struct Expect {
 }
 
 /// An expectation, and the result.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expectation {
     /// The expected fact, as text. For facts that do not apply to these nodes, it begins with "not applicable".
     pub what: String,
@@ -55,7 +55,7 @@ impl Expectation {
 }
 
 /// The expectations of a scenario and its steps in one run.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expectations {
     /// The expectations that apply to the nodes of the run, each with its result.
     pub results: Vec<Expectation>,
@@ -65,7 +65,7 @@ pub struct Expectations {
 
 /// Expected facts that are unmet because the nodes lack something, for example a report of their commit index. They are
 /// neither a failure nor a success.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotApplicable {
     /// The feature that the nodes lack, followed by the facts.
     pub reason: String,

@@ -3,7 +3,7 @@
 //! It collects the user's changes of a scenario. At the first run, a `Recipe` applies them and builds the nodes. The
 //! result is a `Built`, which does the work. A *header* identifies one run: its scenario, its seed and its modules.
 
-use crate::cluster::{Built, Changes, Nodes, Recipe, with_engine};
+use crate::cluster::{Built, Changes, Nodes, Recipe, SavedResults, with_engine};
 use crate::environment::{ENDS_SEEDS, Environment};
 use crate::site::html::HtmlWriter;
 use crate::tool::Tool;
@@ -12,6 +12,7 @@ use raftbox_event::trace::Keep;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_scenario::judgement::{Failure, first_breach};
 use raftbox_sim::bug;
+use raftbox_sim::simulation::Record;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files::{self, Sealed};
 use raftbox_tools::hunt::{self, DETERMINISM, cores, judge};
@@ -239,7 +240,8 @@ impl Cluster {
     /// the values of `env` and `pass_env`, and the files that the programs have read.
     pub fn save(&self, seed: u64, file: impl AsRef<Path>) -> Result<(), Error> {
         files::check_out(file.as_ref())?;
-        let run = self.with_seed(seed, |built| built.nodes.record(&built.header(seed), Keep::All))?;
+        let run =
+            self.with_seed(seed, |built| built.nodes.run_and_save(&built.header(seed), &[], &self.environment))?;
         files::write_run(file.as_ref(), &run).map(drop)
     }
 
@@ -261,11 +263,18 @@ impl Cluster {
     }
 
     /// Runs a saved run again. If it differs from the file, it fails with the property `determinism`.
+    ///
+    /// If programs have run on the simulated machine of another release, this judges their recorded events instead.
     pub fn replay(file: impl AsRef<Path>) -> Result<Outcome, Error> {
         bug::catch_in(None, || {
             let run = files::read_run(file.as_ref())?;
-            let nodes = Nodes::from_run_file(file.as_ref(), &run, None, &Environment::of_library())?;
-            let record = nodes.replay(&run, Keep::Nothing)?;
+            let saved = SavedResults::read(file.as_ref(), &run)?;
+            let record = if saved.is_some_and(|saved| saved.is_of_other_machine()) {
+                Record::from_events(&run.header(), run.identity(), run.events(), &mut |_| ())
+            } else {
+                let nodes = Nodes::from_run_file(file.as_ref(), &run, None, &Environment::of_library())?;
+                nodes.replay(&run, Keep::Nothing)?
+            };
             let mut outcome = hunt::Outcome::of(&run.header(), &record, None);
 
             // The digest is a hash of all events, so it shows any difference between the two runs.

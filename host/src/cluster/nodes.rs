@@ -58,15 +58,10 @@ pub(crate) use with_engine;
 impl Nodes {
     /// Returns the values of `env` and `headers`, and those that `pass_env` takes from the user's shell.
     pub(crate) fn secrets(&self, scenario: &Scenario) -> Secrets {
-        let mut secrets = Secrets::of(scenario);
-        let Self::Programs(servers) = self else { return secrets };
-
-        for ((_, program), kind) in scenario.programs().zip(servers.kinds(&servers.disk)) {
-            for (name, value) in kind.settings.environment.iter().filter(|(name, _)| program.pass_env.contains(name)) {
-                secrets.add_variable(name, value);
-            }
+        match self {
+            Self::Guests(..) => Secrets::of(scenario),
+            Self::Programs(servers) => servers.secrets(scenario),
         }
-        secrets
     }
 
     /// Compiles guests for a scenario.
@@ -107,7 +102,13 @@ impl Nodes {
     /// Names the code that the nodes run.
     #[cfg(feature = "cli")]
     pub(crate) fn describe(&self) -> String {
-        self.guests().map_or_else(|| "the servers".into(), Guests::describe)
+        Self::describe_kind(self.guests())
+    }
+
+    /// Names these guests, or else the programs of a cluster.
+    #[cfg(feature = "cli")]
+    pub(crate) fn describe_kind(guests: Option<&Guests>) -> String {
+        guests.map_or_else(|| "the servers".into(), Guests::describe)
     }
 
     /// Returns the header of a plan that these nodes run.
@@ -172,7 +173,8 @@ impl Nodes {
         })
     }
 
-    /// Runs a plan, and returns its file with the nodes.
+    /// Runs a plan, and returns its file with the nodes, for the web app. `run_and_save` also adds the accounts.
+    #[cfg(feature = "cli")]
     pub(crate) fn record(&self, header: &Header, keep: Keep) -> Result<RunFile, Error> {
         let disk = self.disk().recorder();
         let record = self.run(header, &header.bytes(), &disk, keep)?;

@@ -22,6 +22,7 @@ use raftbox_scenario::plan::sha256;
 use raftbox_scenario::{CLIENTS_MAX, Scenario};
 use raftbox_toolchain::go::WORK_MAX;
 use raftbox_tools::error::wrong;
+use raftbox_tools::masking::Secrets;
 use raftbox_tools::run_file::{PackedGuest, RunFile};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -31,7 +32,7 @@ use std::rc::Rc;
 use std::sync::OnceLock;
 
 /// The most bytes of the programs in a run file and of the files that they read, unpacked.
-const SAVED_BYTES_MAX: usize = 1 << 30;
+pub(super) const SAVED_BYTES_MAX: usize = 1 << 30;
 
 /// The programs of a cluster, in the order of [`Scenario::programs`].
 pub(crate) struct Servers {
@@ -100,6 +101,10 @@ impl PackedServers {
             return None;
         }
         Some(Self { modules, host_state })
+    }
+
+    fn of_run_file(file: &RunFile) -> Result<Self, Error> {
+        unpack_run_file(file).ok_or_else(|| wrong("this run file lacks a program; copy it again"))
     }
 
     /// Drops the stored version of the machine. A pack needs this, because each of its seeds is a new run.
@@ -193,12 +198,23 @@ impl Servers {
         if file.head.masked_digest.is_some() {
             return Err(wrong("this run comes from a page or a link, so it has no programs; ask for its run file"));
         }
-        let packed = unpack_run_file(file).ok_or_else(|| wrong("this run file lacks a program; copy it again"))?;
-        let servers = packed.compile(environment)?;
+        let servers = PackedServers::of_run_file(file)?.compile(environment)?;
 
         // Saving this run again need not compress the modules again.
         let compressed_modules = file.guests()[..servers.modules.len()].to_vec();
         Ok(Self { packed: compressed_modules.into(), ..servers })
+    }
+
+    /// Returns the secrets of the programs in a run file, without compiling them.
+    #[cfg(feature = "cli")]
+    pub(crate) fn recorded_secrets(file: &RunFile) -> Result<Secrets, Error> {
+        let settings = PackedServers::of_run_file(file)?.host_state.settings;
+        Ok(secrets(&file.header().plan.scenario, &settings))
+    }
+
+    /// Returns the values of `env` and `headers`, and those that `pass_env` takes from the user's shell.
+    pub(super) fn secrets(&self, scenario: &Scenario) -> Secrets {
+        secrets(scenario, self.kinds.iter().map(|kind| &kind.settings))
     }
 
     /// Returns an engine. It reads the files of the machine from `disk`.
@@ -292,9 +308,21 @@ impl Servers {
     }
 }
 
+/// Returns the secrets of a scenario whose programs have these settings.
+fn secrets<'a>(scenario: &Scenario, settings: impl IntoIterator<Item = &'a Settings>) -> Secrets {
+    let mut secrets = Secrets::of(scenario);
+    for ((_, program), settings) in scenario.programs().zip(settings) {
+        for (name, value) in settings.environment.iter().filter(|(name, _)| program.pass_env.contains(name)) {
+            secrets.add_variable(name, value);
+        }
+    }
+    secrets
+}
+
 /// Decompresses the programs of a run file. Returns `None` if they are damaged, too large, or not those of its header.
 fn unpack_run_file(file: &RunFile) -> Option<PackedServers> {
-    let compressed_parts = file.guests();
+    // The results of the run can follow these parts.
+    let compressed_parts = file.guests().get(..=file.head.header.guests.len())?;
     let (_host_state, modules) = compressed_parts.split_last()?;
     let has_right_hashes = modules.iter().map(|module| &module.sha256).eq(&file.head.header.guests);
     if !has_right_hashes || modules.len() > file.header().plan.scenario.programs().count() {

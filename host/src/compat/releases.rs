@@ -4,7 +4,7 @@
 //! has changed since.
 
 use crate::cluster::guests::Guests;
-use raftbox_scenario::compat::kept_releases::{RELEASES, Release};
+use raftbox_scenario::compat::kept_releases::{self, Release};
 
 /// Returns the version of a release, unless its node is still the current one.
 pub(crate) fn version_if_outdated(release: &Release) -> Option<&'static str> {
@@ -13,13 +13,7 @@ pub(crate) fn version_if_outdated(release: &Release) -> Option<&'static str> {
 
 /// Returns the version of the outdated release that wrote a run file or a link.
 ///
-/// Two releases can have the same node, so the format tells them apart: the first release wrote format 1, and so on.
-pub(crate) fn that_recorded(release_with_node: Option<&Release>, format: u32) -> Option<&'static str> {
-    let release_with_node = release_with_node?;
-    for (release_format, release) in (1..).zip(RELEASES) {
-        if release_format == format && release.guest == release_with_node.guest {
-            return version_if_outdated(release);
-        }
-    }
-    version_if_outdated(release_with_node)
+/// Two releases can have the same node, so the format tells them apart.
+pub(crate) fn that_recorded(release_with_node: Option<&Release>, format: u8) -> Option<&'static str> {
+    version_if_outdated(kept_releases::with_built_in_guest(release_with_node?.guest, format)?)
 }

@@ -15,7 +15,7 @@ use crate::cluster::{Nodes, Servers, crates, source};
 use crate::environment::Environment;
 use raftbox_debug::MachineCode;
 use raftbox_programs::engine::Kind;
-use raftbox_scenario::{Program, Scenario, Source};
+use raftbox_scenario::Scenario;
 use raftbox_sim::engine::wasmtime::PROBE_IMPORT;
 use raftbox_toolchain::debug::{DebugBuild, Variant};
 use raftbox_tools::error::wrong;
@@ -43,15 +43,9 @@ pub(super) struct Rebuild<'a> {
 /// Whether the debugger can look inside some of these nodes.
 pub(crate) fn can_open(nodes: &Nodes, scenario: &Scenario) -> bool {
     match nodes {
-        Nodes::Programs(_) => scenario.programs().any(|(_, program)| is_built_from_source(program)),
+        Nodes::Programs(_) => scenario.programs().any(|(_, program)| source::is_built_from_source(program)),
         Nodes::Guests(guests, _) => !guests.crate_folders().is_empty(),
     }
-}
-
-/// Whether a program has sources that get probes. An *adapter*, the user's glue between the built-in client and an API,
-/// has sources but is excluded.
-fn is_built_from_source(program: &Program) -> bool {
-    !program.is_adapter() && program.sources().next().is_some_and(|(kind, _)| kind != Source::Wasm)
 }
 
 /// Returns the function that compiles programs.
@@ -75,7 +69,7 @@ impl<'a> Rebuild<'a> {
         let mut replaced_kinds = Vec::new();
         let mut named_sources = Vec::new();
         for (index, (_, program)) in scenario.programs().enumerate() {
-            if is_built_from_source(program) {
+            if source::is_built_from_source(program) {
                 replaced_kinds.push(index);
                 named_sources.push((program.clone(), kinds[index].settings.args.first().cloned().unwrap_or_default()));
             }

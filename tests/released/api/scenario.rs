@@ -321,7 +321,7 @@ released! {
         fn guest(sha256: &str) -> Option<(&'static Release, Vec<u8>)>;
         fn of(header: &Header) -> Option<&'static Release>;
         fn with_guest(first: [u8; 4]) -> Option<&'static Release>;
-        struct Release { version: &'static str, guest: &'static str }
+        struct Release { version: &'static str, format: u8, guest: &'static str }
         impl Release: Data, Copy {
             fn texts(&self) -> Texts;
             fn version_of(&self, scenario: &Scenario) -> Option<Scenario>;

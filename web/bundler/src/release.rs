@@ -64,7 +64,8 @@ pub fn keep(version: &str) -> Result<()> {
 
     println!("{} has what links and run files of {version} need.", folder.display());
     println!(
-        "Add this line to `releases!` in host/scenarios/src/compat/kept_releases.rs:\n    {version:?} {:?}",
+        "Add this line to `releases!` in host/scenarios/src/compat/kept_releases.rs, with the number of \
+         the format of run files:\n    {version:?} FORMAT {:?}",
         sha256(raftbox_guest_bytes::BYTES)
     );
     Ok(())

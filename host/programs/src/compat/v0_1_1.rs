@@ -124,7 +124,7 @@ pub fn replay(
     if mark.raftbox_cluster != FORMAT {
         let found = mark.raftbox_cluster;
         return Err(ProgramError(format!(
-            "this run has format {found}, and this raftbox reads {FORMAT}; use a newer raftbox"
+            "this run has format {found}, which this raftbox cannot read; use a newer raftbox"
         )));
     }
     let contents = gzip::unpack(packed, CONTENTS_MAX).ok_or_else(damaged)?;

@@ -17,16 +17,18 @@ use std::sync::LazyLock;
 pub struct Release {
     /// Its version.
     pub version: &'static str,
+    /// The format of its run files and links. Several releases can have the same one.
+    pub format: u8,
     /// The SHA-256 of its built-in guest, in hex.
     pub guest: &'static str,
 }
 
-/// Lists the releases, each with the hash of its guest, and embeds their files. The linker drops unused files, so they
-/// do not enlarge the module that the web page loads first.
+/// Lists the releases, each with its format and the hash of its guest, and embeds their files. The linker drops unused
+/// files, so they do not enlarge the module that the web page loads first.
 macro_rules! releases {
-    ($($version:literal $guest:literal)*) => {
+    ($($version:literal $format:literal $guest:literal)*) => {
         /// Every release, the oldest first.
-        pub const RELEASES: &[Release] = &[$(Release { version: $version, guest: $guest }),*];
+        pub const RELEASES: &[Release] = &[$(Release { version: $version, format: $format, guest: $guest }),*];
 
         /// The [`Texts`] of a release, compressed.
         fn packed_texts(version: &str) -> &'static [u8] {
@@ -48,14 +50,14 @@ macro_rules! releases {
 }
 
 releases! {
-    "0.1.0" "45de79635803c95c0104543f6f1b177428767820acb6569a7faf7bee7ad60705"
-    "0.1.1" "0c84e486041e947200a1bc4901c876f4ce3b2c8e9ff07804b98fad13fa53a02e"
-    "0.1.2" "e75215d3ee0fc6c97a00c153d6f6c65262a15b2c919bf048dbfbce605e4d15e3"
-    "0.1.3" "e75215d3ee0fc6c97a00c153d6f6c65262a15b2c919bf048dbfbce605e4d15e3"
-    "0.1.4" "f8dfa6dddf679cfbab7e00564e6e04b217c84f530b7d8f94c9d19ab16cbd5372"
-    "0.1.5" "823dd9ce25b32728aee0122bdb62dcd3f840b45c315f751181798916f5a08a8a"
-    "0.1.6" "3bf56e62cf655d44d55954f1ad591ca79ec1e07d29bddf476683c2beb043371a"
-    "0.1.7" "3bf56e62cf655d44d55954f1ad591ca79ec1e07d29bddf476683c2beb043371a"
+    "0.1.0" 1 "45de79635803c95c0104543f6f1b177428767820acb6569a7faf7bee7ad60705"
+    "0.1.1" 2 "0c84e486041e947200a1bc4901c876f4ce3b2c8e9ff07804b98fad13fa53a02e"
+    "0.1.2" 3 "e75215d3ee0fc6c97a00c153d6f6c65262a15b2c919bf048dbfbce605e4d15e3"
+    "0.1.3" 4 "e75215d3ee0fc6c97a00c153d6f6c65262a15b2c919bf048dbfbce605e4d15e3"
+    "0.1.4" 4 "f8dfa6dddf679cfbab7e00564e6e04b217c84f530b7d8f94c9d19ab16cbd5372"
+    "0.1.5" 5 "823dd9ce25b32728aee0122bdb62dcd3f840b45c315f751181798916f5a08a8a"
+    "0.1.6" 5 "3bf56e62cf655d44d55954f1ad591ca79ec1e07d29bddf476683c2beb043371a"
+    "0.1.7" 6 "3bf56e62cf655d44d55954f1ad591ca79ec1e07d29bddf476683c2beb043371a"
 }
 
 /// The texts of a release, by name.
@@ -172,6 +174,13 @@ pub fn with_guest(first: [u8; 4]) -> Option<&'static Release> {
     let first = format!("{:08x}", u32::from_be_bytes(first));
     let has = |release: &&Release| release.texts().guests.iter().any(|(_, sha256)| sha256.starts_with(&first));
     earlier_releases().find(has)
+}
+
+/// The release whose built-in guest has this SHA-256. If several have it, the one that wrote `format` comes first.
+#[must_use]
+pub fn with_built_in_guest(sha256: &str, format: u8) -> Option<&'static Release> {
+    let with_guest = || RELEASES.iter().filter(|release| release.guest == sha256);
+    with_guest().find(|release| release.format == format).or_else(|| with_guest().next())
 }
 
 /// The earlier release whose guests made a run, if there is one.

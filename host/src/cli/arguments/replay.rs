@@ -19,6 +19,10 @@ pub(crate) struct Args {
     /// Run the same plan with the current node or programs, and print the first event that differs
     #[arg(long, requires = "run")]
     pub(crate) current: bool,
+    /// Save the run in the current format, with its events and its account, so that later releases open it whole
+    #[arg(long, requires = "run", conflicts_with = "current", value_name = "NEW", value_hint = ValueHint::FilePath)]
+    #[arg(help_heading = "Files to write")]
+    pub(crate) out: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) bug_report: bug_report::BugReport,
     #[command(flatten)]

@@ -62,10 +62,10 @@ pub(crate) struct Args {
 
     #[command(flatten)]
     pub(crate) paths: run_files::OutputPaths,
-    /// With --out, save only the causes; a replay computes the effects again
+    /// With --out, save only the causes of a run of guests; a replay computes the effects again
     #[arg(long, requires = "out", help_heading = "Files to write")]
     pub(crate) causes_only: bool,
-    /// With --out, save only the plan and the digest
+    /// With --out, save only the plan and the digest of a run of guests
     #[arg(long, requires = "out", conflicts_with = "causes_only", help_heading = "Files to write")]
     pub(crate) plan_only: bool,
 

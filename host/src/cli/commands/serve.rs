@@ -8,10 +8,11 @@ mod live;
 use crate::checked_lesson::Checked;
 use crate::cli::arguments::run_files::Questions;
 use crate::cli::arguments::serve::Args;
+use crate::cli::results::account::SeedAccount;
 use crate::cli::serve::{Server, Site};
 use crate::cli::work::explainer::Explainer;
 use crate::cli::{exit_code, interrupts};
-use crate::cluster::{Changes, Nodes, Recipe, with_engine};
+use crate::cluster::{Changes, Nodes, Recipe, SavedResults, with_engine};
 use crate::environment::Environment;
 use crate::{Error, assets, pack, site};
 use live::Live;
@@ -73,10 +74,21 @@ fn build_site(args: &Args, environment: &Environment, out: &mut dyn Write) -> Re
     let run = files::read_run(file)?;
     if run.head.header.plan.scenario.has_programs() || args.questions.likelihood {
         let nodes = Nodes::from_run_file(file, &run, None, environment)?;
-        site_with_nodes(nodes, &run, &args.questions, environment, out)
+        let mut site = site_with_nodes(nodes, &run, &args.questions, environment, out)?;
+        if let Some(findings) = saved_findings(file, &run)? {
+            site.extra_files.entry(site::html::FINDINGS_PATH.to_owned()).or_insert(findings);
+        }
+        Ok(site)
     } else {
         Ok(Site::new(assets::find_or_build_page(environment, out)?, Some(run.write())))
     }
+}
+
+/// Returns the first account in a run file as JSON for the page, which cannot find source lines by itself.
+fn saved_findings(path: &Path, run: &RunFile) -> Result<Option<Vec<u8>>, Error> {
+    let Some(saved) = SavedResults::read(path, run)? else { return Ok(None) };
+    let account = saved.accounts.first().map(|account| account.load(&[], &|_breach| None));
+    Ok(account.map(|account| SeedAccount::new(&run.header(), account).to_findings_json()))
 }
 
 /// Builds the cluster of a scenario or a pack, and runs it once.

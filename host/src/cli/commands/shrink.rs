@@ -124,7 +124,8 @@ fn shrink_run(
 
     shrunk_run::print_scenario(&shrunk_run, out)?;
     if let Some(file) = &args.out {
-        let run_file = nodes.record(&shrunk_header(header, shrunk_run.shrunk.plan), Keep::All)?;
+        let known = Vec::from_iter(shrunk_run.seed_account.iter().map(|seed_account| &seed_account.account));
+        let run_file = nodes.run_and_save(&shrunk_header(header, shrunk_run.shrunk.plan), &known, environment)?;
         files::write_run(file, &run_file)?;
         let serve = format!("raftbox serve {}", quoted(&file.to_string_lossy()));
         writeln!(out, "\n{FAINT}# The run is saved in {}; `{serve}` shows it.{FAINT:#}", file.display())?;

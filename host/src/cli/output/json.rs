@@ -114,6 +114,8 @@ pub(crate) struct Started {
 pub(crate) struct Replayed {
     /// With `replay`: whether the run is the same as in the file.
     pub(crate) same: bool,
+    /// With `replay`: whether the nodes ran again. If not, raftbox has judged the events of another release.
+    pub(crate) repeated: bool,
     /// With `replay`: the digest in the file.
     pub(crate) recorded_digest: Option<String>,
     /// With `replay`: the release that wrote the file, if it is an earlier one.

@@ -5,7 +5,7 @@
 
 use super::difference::{self, NO_DIFFERENCE};
 use super::json::Replayed;
-use super::paint::{BAD, FAINT, GOOD};
+use super::paint::{BAD, FAINT, GOOD, format_thousands};
 use super::{account, brief, frame, opened_link, verbose};
 use crate::Error;
 use crate::cli::arguments::output_options::OutputOptions;
@@ -52,6 +52,7 @@ pub(crate) fn print_comparison(
         Mode::Repeat => ("✗ not as recorded", BAD),
         Mode::Current if comparison.has_programs => ("(run with the current programs)", FAINT),
         Mode::Current => ("(run with the current node)", FAINT),
+        Mode::Recorded => ("(these are the recorded events; another version of raftbox ran them)", FAINT),
         Mode::Diverged { .. } => ("(these are the recorded events; this version runs them differently)", BAD),
     };
     writeln!(out, "{FAINT}digest      {FAINT:#}{digest}  {style}{verdict}{style:#}")?;
@@ -75,6 +76,11 @@ pub(crate) fn print_comparison(
         None => {}
     }
     Ok(())
+}
+
+/// Prints the line for the file of `--out`.
+pub(crate) fn print_saved(file: &Path, size: u64, out: &mut dyn Write) -> io::Result<()> {
+    writeln!(out, "{FAINT}saved       {FAINT:#}{} bytes in {}", format_thousands(size), file.display())
 }
 
 /// Prints the verdict, and the next commands for the file.
@@ -103,6 +109,7 @@ pub(crate) fn json(comparison: &Comparison, scenario: &Scenario) -> Replayed {
     };
     Replayed {
         same: comparison.is_same,
+        repeated: !matches!(comparison.mode, Mode::Recorded),
         recorded_digest: comparison.recorded_digest.map(|digest| digest.to_string()),
         recorded_release: comparison.recorded_release,
         corrections,

@@ -10,6 +10,8 @@ pub(crate) enum Mode {
     Repeat,
     /// The same scenario and seed with the current code.
     Current,
+    /// The recorded events and accounts of programs that ran on the machine of another release. Nothing runs.
+    Recorded,
     /// The recorded events, because this release runs them differently.
     Diverged {
         difference: Box<FirstDifference>,

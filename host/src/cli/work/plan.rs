@@ -53,6 +53,13 @@ impl RunSource {
         if args.sharing.share {
             check_can_share(&recipe.scenario)?;
         }
+        if (args.plan_only || args.causes_only) && recipe.scenario.has_programs() {
+            let flag = if args.plan_only { "--plan-only" } else { "--causes-only" };
+            return Err(wrong(format!(
+                "{flag} is only for guests: a run of programs needs all its events to open in later releases; \
+                 omit the flag"
+            )));
+        }
         Ok(Self::Scenario(recipe))
     }
 
@@ -139,7 +146,7 @@ pub(crate) fn compare_with_link(
     uses_current_node: bool,
 ) -> OpenedLink {
     let same_guest = header.guests.first().is_some_and(|guest| link.is_by(guest));
-    let release = compat::releases::that_recorded(kept_releases::with_guest(link.guest), (*format).into());
+    let release = compat::releases::that_recorded(kept_releases::with_guest(link.guest), *format);
     let cursor = link.cursor.map(EventNumber::new);
 
     // The digest includes the hash of the interpreter, so with another one it says nothing about the events.

@@ -19,7 +19,6 @@ use raftbox_programs::Disk;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::simulation::Record;
 use raftbox_tools::files;
-use raftbox_tools::run_file::RunFile;
 use std::io::Write;
 use std::path::Path;
 
@@ -29,6 +28,7 @@ pub(crate) struct OutputFiles<'a> {
     pub(crate) history: Option<&'a Path>,
     page: Option<HtmlWriter<'a>>,
     pub(crate) perfetto: Option<&'a Path>,
+    environment: &'a Environment,
 }
 
 impl<'a> OutputFiles<'a> {
@@ -54,6 +54,7 @@ impl<'a> OutputFiles<'a> {
             history: paths.history.as_deref(),
             page: paths.html.as_deref().map(|file| HtmlWriter::prepare(file, environment)).transpose()?,
             perfetto: paths.perfetto.as_deref(),
+            environment,
         })
     }
 
@@ -81,16 +82,18 @@ impl<'a> OutputFiles<'a> {
         }
 
         // The page explains the earliest failure of this seed.
+        let accounts_of_seed = accounts.iter().filter(|account| account.seed == header.plan.seed);
         if let Some(page) = &self.page {
-            let accounts_of_seed = accounts.iter().filter(|account| account.seed == header.plan.seed);
-            let earliest = accounts_of_seed.min_by_key(|account| account.event);
+            let earliest = accounts_of_seed.clone().min_by_key(|account| account.event);
             let findings = earliest.map(|earliest| (&earliest.account, earliest.to_findings_json()));
             results.push(page.write_run(nodes, header, record.trace.identity(), findings));
         }
 
         let mut run_file_size = None;
         if let Some(file) = self.run_file {
-            match write_run_file(file, header, record, nodes, disk) {
+            let known = Vec::from_iter(accounts_of_seed.map(|seed_account| &seed_account.account));
+            let run = nodes.run_file(header, record, disk, &known, self.environment);
+            match run.and_then(|run| files::write_run(file, &run)) {
                 Ok(size) => run_file_size = Some(size),
                 Err(error) => results.push(Err(error)),
             }
@@ -180,10 +183,4 @@ fn write_history(file: &Path, record: &Record) -> Result<(), Error> {
     files::check_history(file)?;
     files::write_new("--history", file, text.as_bytes())?;
     Ok(())
-}
-
-/// Returns the size of the file.
-fn write_run_file(file: &Path, header: &Header, record: &Record, nodes: &Nodes, disk: &Disk) -> Result<u64, Error> {
-    let run = RunFile::of(header.store(), &record.trace).with_guests(nodes.packed(disk)?);
-    files::write_run(file, &run)
 }

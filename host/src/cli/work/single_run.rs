@@ -42,7 +42,8 @@ pub(crate) fn run_and_print_seed(
     // A quiet run prints its timeline only if it fails, so that text waits in a buffer.
     let mut buffered_timeline = Vec::new();
     let timeline_out: &mut dyn Write = if is_quiet { &mut buffered_timeline } else { &mut *out };
-    let watch = Watch::new(&built.nodes, header, output, explainer.environment, timeline_out).named(&built.name);
+    let watch =
+        Watch::new(built.nodes.guests(), header, output, explainer.environment, timeline_out).named(&built.name);
     let mut report = watch.run(explainer.nodes.engine()?, &header.bytes(), Keep::Nothing)?;
     report.require_scope_of(built);
     if !report.is_pass() {

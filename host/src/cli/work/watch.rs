@@ -80,9 +80,10 @@ pub(crate) struct Watch<'a, 'h> {
 }
 
 impl<'a, 'h> Watch<'a, 'h> {
+    /// `guests` is `None` for programs.
     #[allow(clippy::disallowed_methods, reason = "the command prints the speed of a run")]
     pub(crate) fn new(
-        nodes: &Nodes,
+        guests: Option<&Guests>,
         header: &'h Header,
         output: &'a OutputOptions,
         environment: &'a Environment,
@@ -98,7 +99,7 @@ impl<'a, 'h> Watch<'a, 'h> {
         Self {
             header,
             name: header.plan.scenario.name.clone(),
-            subject: nodes.describe(),
+            subject: Nodes::describe_kind(guests),
             output,
             environment,
             out,
@@ -114,7 +115,7 @@ impl<'a, 'h> Watch<'a, 'h> {
                 event: EventNumber::FIRST,
                 at: 0,
             },
-            has_own_guest: nodes.guests().is_some_and(Guests::has_user_guest),
+            has_own_guest: guests.is_some_and(Guests::has_user_guest),
             states: Vec::new(),
             write_error: None,
         }

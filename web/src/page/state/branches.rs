@@ -26,7 +26,7 @@ use raftbox_event::Micros;
 use raftbox_explain::timeline::seconds;
 use raftbox_explain::view::Recording;
 use raftbox_scenario::builds::is_module;
-use raftbox_scenario::compat::kept_releases::{RELEASES, Release};
+use raftbox_scenario::compat::kept_releases;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::{Act, Step, When};
 use raftbox_tools::branch::{Branch, BranchId, Tree};
@@ -279,10 +279,8 @@ fn open_programs(page: Page, file: RunFile, goal: Goal, then: Box<dyn FnOnce(boo
 /// Returns the version of the earlier release that recorded a run.
 fn earlier_release(file: &RunFile) -> Option<&'static str> {
     let format = file.header().format_of(file.identity());
-    let has_its_node = |release: &&Release| file.head.header.guests.iter().any(|hash| hash == release.guest);
-
-    // Two releases can have the same node, so the format decides which one is tried first.
-    if let Some(release) = compat::release_of_format(format).into_iter().chain(RELEASES).find(has_its_node) {
+    let with_node = |hash: &String| kept_releases::with_built_in_guest(hash, format);
+    if let Some(release) = file.head.header.guests.iter().find_map(with_node) {
         // A release may have had the current node.
         let is_current = file.identity() == file.header().bytes() && release.guest == session::built_in_hash();
         if !is_current {

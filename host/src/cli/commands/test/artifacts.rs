@@ -22,7 +22,6 @@ use crate::cli::work::last_failure;
 use crate::environment::{Environment, quoted};
 use crate::test::PrivateInput;
 use raftbox_event::printable;
-use raftbox_event::trace::Keep;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use std::fs;
@@ -99,7 +98,8 @@ pub(crate) fn write(
                 &built.nodes.secrets(&built.scenario),
                 &mut io::sink(),
             )?;
-            files::write_run(&folder.join(RUN_FILE), &built.nodes.record(&header, Keep::All)?)?;
+            let run_file = built.nodes.run_and_save(&header, &[&seed_account.account], environment)?;
+            files::write_run(&folder.join(RUN_FILE), &run_file)?;
         }
     }
 
