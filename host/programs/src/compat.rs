@@ -1,8 +1,8 @@
 //! All that only the saved runs of earlier releases need. A reader who follows a new run can skip this folder.
 //!
 //! Releases up to 0.1.7 saved some runs without their events, and all without their accounts. Such a run must repeat
-//! bit for bit, so the machine keeps the behaviours of those releases. The stored [`Version`] becomes one `Quirks` value
-//! when a kernel is created. The other modules ask for a quirk by its name, and never compare versions.
+//! bit for bit, so the machine keeps the behaviours of those releases. The stored [`Version`] becomes one `Quirks`
+//! value when a kernel is created. The other modules ask for a quirk by its name, and never compare versions.
 //!
 //! | file | contents |
 //! |---|---|

@@ -63,7 +63,7 @@ pub struct Schedule {
     /// With [`Variation::Clock`]: the nanoseconds from the start of the run to the next full hour.
     #[serde(skip)]
     pub until_full_hour: u64,
-    /// Whether a loop is paused only if it seems to wait, as in `compat::v0_1_4`. Saved runs up to that release need this.
+    /// Whether a loop is paused only if it seems to wait, as in `compat::v0_1_4`. Old saved runs need this.
     #[serde(skip)]
     pub guesses_waiting_loops: bool,
 }

@@ -283,8 +283,8 @@ fn build_rust(
     Err(wrong(format!("{}: {what}", path.join("Cargo.toml").display())))
 }
 
-/// Whether the debugger can build a program again. An *adapter*, the user's glue between the built-in client and an API,
-/// has sources but is excluded.
+/// Whether the debugger can build a program again. An *adapter*, the user's glue between the built-in client and an
+/// API, has sources but is excluded.
 pub(crate) fn is_built_from_source(program: &scenario::Program) -> bool {
     !program.is_adapter() && program.sources().next().is_some_and(|(kind, _)| kind != Source::Wasm)
 }
