@@ -156,7 +156,7 @@ fn each_line_of_an_account_is_true_and_only_a_wrong_step_is_marked() {
     // Each row has two texts that the account must contain. `step` begins with `!` if the account must mark a wrong
     // step.
     for (bug, seed, step, place) in [
-        ("snapshot-drops-log", "9", "InstallSnapshot in term 6, up to entry 7 of term 6", "in InstallSnapshot\n"),
+        ("snapshot-drops-log", "166", "InstallSnapshot in term 11, up to entry 8 of term 11", "in InstallSnapshot\n"),
         ("snapshot-loses-term", "0", "calls Snapshot for index", "in Snapshot\n"),
         ("snapshot-in-goroutine", "19", "S3 applies index 18", "in deliver\n"),
         ("snapshot-beyond-the-log", "0", "the handler panics", "in termAt ← snapshot.go:"),
