@@ -1,5 +1,6 @@
 # Tries the versions of Go, Rust and the patched libraries that have appeared since the last commit, and their release candidates.
 # A failure here means that users will meet it soon. The summary of each job has the edits that miss.
+# It also checks raftbox's own dependencies for new security advisories.
 name: Weekly
 
 on:
@@ -47,3 +48,12 @@ jobs:
       - uses: actions/checkout@v7
       - run: rustup toolchain install --no-self-update --profile minimal ${{ matrix.rust }} && rustup default ${{ matrix.rust }}
       - run: cargo run --locked --release
+
+  advisories:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup default 1.95.0
+      - run: cargo install --locked --debug cargo-deny@0.20.2
+      - run: cargo deny --locked --config .deny.toml check advisories
