@@ -28,13 +28,13 @@ jobs:
             parts: system_tests
           - job: page
             tier: run
-            parts: installation page_tests page_lints
+            parts: page_tests page_lints
           - job: lints
             tier: run
             parts: format_and_licences script_lints program_lints rust_lints documentation
           - job: installations
             tier: release
-            parts: all_installations features same_guest oldest_crates
+            parts: installations features same_guest oldest_crates bench_lints
           - job: costly
             tier: release
             parts: costly_tests
@@ -45,7 +45,7 @@ jobs:
             tier: release
             parts: pictures
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
         with:
