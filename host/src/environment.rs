@@ -99,8 +99,13 @@ pub(crate) fn variables() -> Vec<(String, String)> {
 
 /// Returns a word for a shell command, in quotes if it needs them.
 pub(crate) fn quoted(word: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:,+@%".contains(c);
-    if !word.is_empty() && word.chars().all(plain) { word.into() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+    let quote = |text: &str| {
+        shlex::Quoter::new().allow_nul(true).quote(text).expect("only a zero byte cannot be quoted").into_owned()
+    };
+
+    // shlex also quotes these three characters, as in `--set nodes=3`. In an argument, they need no quotes.
+    let stand_in = word.replace(['=', ',', '%'], "_");
+    if quote(&stand_in) == stand_in { word.into() } else { quote(word) }
 }
 
 /// Returns words for a shell command, each with a leading space.
@@ -112,6 +117,7 @@ pub(crate) fn spaced(words: &[String]) -> String {
 mod tests {
     #[test]
     fn words_are_quoted_for_shells() {
-        assert_eq!(["a.run", "it's", ""].map(super::quoted), ["a.run", r"'it'\''s'", "''"]);
+        let words = ["a.run", "loss=1%,2%", "a={b,c}", "^TestPop$", "it's", ""];
+        assert_eq!(words.map(super::quoted), ["a.run", "loss=1%,2%", "'a={b,c}'", "'^TestPop$'", "\"it's\"", "''"]);
     }
 }

@@ -7,6 +7,7 @@
 //! id   length   one memory   has a maximum   minimum   maximum: 64 pages, or 4 MiB
 //! ```
 
+use wasm_encoder::Encode as _;
 use wasmparser::{BinaryReader, Result};
 
 /// The size of the magic number and the version, with which a module begins.
@@ -57,20 +58,11 @@ fn declares_size(body: &[u8], pages: u64) -> bool {
 
 fn memory_section(pages: u64) -> Vec<u8> {
     let mut body = vec![1, WITH_MAXIMUM];
-    leb128(pages, &mut body);
-    leb128(pages, &mut body);
-    let mut section = vec![MEMORY_SECTION];
-    leb128(body.len() as u64, &mut section);
-    section.extend(body);
-    section
-}
+    pages.encode(&mut body);
+    pages.encode(&mut body);
 
-/// Appends a number as unsigned LEB128: seven bits per byte, lowest bits first, with the top bit set on all bytes
-/// except the last.
-pub(super) fn leb128(mut value: u64, into: &mut Vec<u8>) {
-    while value >= 0x80 {
-        into.push(value.to_le_bytes()[0] | 0x80);
-        value >>= 7;
-    }
-    into.push(value.to_le_bytes()[0]);
+    // The encoding of bytes begins with their length.
+    let mut section = vec![MEMORY_SECTION];
+    body.encode(&mut section);
+    section
 }

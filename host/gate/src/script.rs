@@ -7,8 +7,9 @@
 //! Before `_initialize`, an engine passes the length of the text to the export [`BUFFER`]. It then writes the text to
 //! the address that this returns.
 
-use crate::arena::{MODULE_HEADER_BYTES, leb128};
+use crate::arena::MODULE_HEADER_BYTES;
 use std::fmt;
+use wasm_encoder::Encode as _;
 use wasmparser::BinaryReader;
 
 /// The most bytes of a script.
@@ -45,7 +46,7 @@ pub fn attach(interpreter: &[u8], text: &str) -> Result<Vec<u8>, TooLong> {
     }
 
     let mut section_header = vec![CUSTOM_SECTION];
-    leb128((SECTION_NAME.len() + text.len()) as u64, &mut section_header);
+    (SECTION_NAME.len() + text.len()).encode(&mut section_header);
     Ok([interpreter, &section_header, SECTION_NAME, text.as_bytes()].concat())
 }
 

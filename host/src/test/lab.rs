@@ -18,6 +18,7 @@ use raftbox_programs::{Ending, Monitor, Outcome as Run, Program, ProgramError, S
 use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_scenario::reader::read_file;
 use raftbox_tools::error::wrong;
+use raftbox_tools::files;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -30,9 +31,7 @@ pub(super) fn read_field_names(settings: &Settings) -> Result<Names, Error> {
     let folder = settings.environment.iter().find(|(name, _)| name == "PWD").map_or("", |(_, folder)| folder);
     let file = Path::new(folder).join(Names::FILE);
     let path = file.to_string_lossy();
-    let Ok(text) = String::from_utf8(settings.disk.read(&file)) else {
-        return Err(wrong(format!("{path}: this is not UTF-8; save it as UTF-8")));
-    };
+    let text = files::text(&file, &settings.disk.read(&file), "file with the names of fields")?;
     let entries: BTreeMap<String, String> = read_file(&path, &text).map_err(|mistake| wrong(mistake.to_string()))?;
 
     let mut names = Names::default();

@@ -12,6 +12,7 @@
 //! | [`submissions`] | finds the links and the names in a teacher's list |
 
 pub mod clash;
+#[cfg(not(target_family = "wasm"))]
 pub mod submissions;
 
 use raftbox_check::{Breach, Ruling};

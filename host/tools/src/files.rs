@@ -61,7 +61,7 @@ pub fn read_scenario(file: &Path) -> Result<String, Error> {
             "this is a module, not a scenario; pass a Raft node with --guest, or run a program with `raftbox test`",
         );
     }
-    let text = text(file, bytes, "scenario file")?;
+    let text = text(file, &bytes, "scenario file")?;
     if is_yaml(file) && text.parse::<toml::Table>().is_err() {
         return refusal(
             "this is YAML, and a cluster file is TOML; `raftbox init` writes cluster.toml from a compose file",
@@ -96,46 +96,28 @@ fn without_keys(text: &str) -> Option<&'static str> {
 
 /// Reads the text of a file. `what` describes the expected kind of file in errors.
 pub fn read_text(file: &Path, what: &str) -> Result<String, Error> {
-    text(file, read(file, what)?, what)
+    text(file, &read(file, what)?, what)
 }
 
-/// Decodes the bytes of a file as text. It accepts UTF-8 and UTF-16, which `>` writes in Windows PowerShell.
-pub fn text(file: &Path, bytes: Vec<u8>, what: &str) -> Result<String, Error> {
-    decode(bytes).map_err(|why| wrong(format!("{}: this is not text ({why}); expected a {what}", file.display())))
+/// Decodes the bytes of a file as text. It accepts UTF-8, and UTF-16 with a byte order mark, which `>` writes in
+/// Windows PowerShell.
+pub fn text(file: &Path, bytes: &[u8], what: &str) -> Result<String, Error> {
+    decode(bytes).map_err(|why| wrong(format!("{}: {why}; expected a {what} in UTF-8", file.display())))
 }
 
-/// The number of letters at the start of a text that show its encoding.
-const SNIFFED_LETTERS: usize = 32;
+fn decode(bytes: &[u8]) -> Result<String, String> {
+    let (text, encoding, is_malformed) = encoding_rs::UTF_8.decode(bytes);
 
-fn decode(bytes: Vec<u8>) -> Result<String, String> {
-    // In UTF-16 without a byte order mark, every other byte of the first letters is zero.
-    let has_zeros_from = |offset: usize| {
-        bytes.len() > 3 && bytes.iter().skip(offset).step_by(2).take(SNIFFED_LETTERS).all(|byte| *byte == 0)
-    };
-    match &bytes[..] {
-        [0xff, 0xfe, rest @ ..] => decode_utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => decode_utf16(rest, u16::from_be_bytes),
-        _ if has_zeros_from(1) => decode_utf16(&bytes, u16::from_le_bytes),
-        _ if has_zeros_from(0) => decode_utf16(&bytes, u16::from_be_bytes),
-        _ => decode_utf8(bytes),
+    // No text begins like this, although these bytes can be valid UTF-8.
+    if matches!(text.as_bytes(), [0, 1..=255, ..] | [1..=255, 0, ..]) {
+        return Err("this file is binary, or UTF-16 without a byte order mark".into());
     }
-}
-
-fn decode_utf8(bytes: Vec<u8>) -> Result<String, String> {
-    let text = String::from_utf8(bytes).map_err(|error| {
-        let offset = error.utf8_error().valid_up_to();
-        format!("byte {offset} is not UTF-8; if an editor shows the text correctly, save it as UTF-8")
-    })?;
-    Ok(text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text))
-}
-
-fn decode_utf16(bytes: &[u8], to_unit: fn([u8; 2]) -> u16) -> Result<String, String> {
-    let (pairs, odd_byte) = bytes.as_chunks::<2>();
-    let text: Result<String, _> = char::decode_utf16(pairs.iter().copied().map(to_unit)).collect();
-    match text {
-        Ok(text) if odd_byte.is_empty() => Ok(text),
-        _ => Err("it starts as UTF-16, but is not valid UTF-16; save it as UTF-8".into()),
+    if is_malformed {
+        let before_error = text.chars().take_while(|letter| *letter != char::REPLACEMENT_CHARACTER);
+        let line = 1 + before_error.filter(|letter| *letter == '\n').count();
+        return Err(format!("line {line} is not {}, so this file is binary or has another encoding", encoding.name()));
     }
+    Ok(text.into_owned())
 }
 
 /// The start of every pack, a file that holds a built cluster or built tests.
@@ -213,14 +195,21 @@ mod tests {
             marked(b"\xef\xbb\xbf", text.as_bytes()),
             marked(b"\xff\xfe", &little),
             marked(b"\xfe\xff", &big),
-            "plain".encode_utf16().flat_map(u16::to_le_bytes).collect(),
-            "plain".encode_utf16().flat_map(u16::to_be_bytes).collect(),
         ];
-        let read = saved.map(|bytes| decode(bytes).unwrap());
-        assert_eq!(read, [text, text, text, text, "plain", "plain"]);
-        assert!(decode(b"f\xfcr".to_vec()).unwrap_err().starts_with("byte 1 is not UTF-8"));
-        assert!(decode(b"\xff\xfea\0b".to_vec()).is_err(), "it is cut off");
-        assert_eq!(decode(Vec::new()).unwrap(), "");
+        assert_eq!(saved.map(|bytes| decode(&bytes).unwrap()), [text; 4]);
+        assert_eq!(decode(b"").unwrap(), "");
+    }
+
+    #[test]
+    fn bytes_that_are_no_text_get_their_cause() {
+        for (bytes, cause) in [
+            (&b"a\r\nf\xfcr"[..], "line 2 is not UTF-8"),
+            (b"\xff\xfea\0b", "line 1 is not UTF-16LE"),
+            (b"a\0b\0", "UTF-16 without a byte order mark"),
+            (b"\0a\0\xfc", "UTF-16 without a byte order mark"),
+        ] {
+            assert!(decode(bytes).unwrap_err().contains(cause), "{bytes:?}");
+        }
     }
 
     #[test]

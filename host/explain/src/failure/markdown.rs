@@ -14,13 +14,13 @@ pub const REPORT_MARK: &str = "<!-- raftbox -->";
 const FENCE_MIN: usize = 3;
 
 impl FailureAccount {
-    /// Returns its report. `picture` is the name of the file with its picture.
+    /// Returns its report. `picture` is the URL of its picture.
     #[doc(hidden)]
     #[must_use]
     pub fn markdown(&self, picture: Option<&str>) -> String {
         let mut blocks = vec![REPORT_MARK.into(), format!("### {}", escape(&self.headline)), escape(&self.subtitle())];
-        if let Some(file_name) = picture {
-            blocks.push(format!("![The steps below, as lanes]({})", percent_encode(file_name)));
+        if let Some(url) = picture {
+            blocks.push(format!("![The steps below, as lanes]({url})"));
         }
 
         let mut table = vec!["| step | time | event |\n|--:|--:|---|".to_owned()];
@@ -89,17 +89,4 @@ fn code_block(code: &str) -> String {
     let most_backticks = code.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
     let fence = "`".repeat(FENCE_MIN.max(most_backticks + 1));
     format!("{fence}\n{code}\n{fence}")
-}
-
-/// Encodes the name of a file as the target of a link.
-fn percent_encode(file_name: &str) -> String {
-    let mut encoded = String::new();
-    for byte in file_name.bytes() {
-        if byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.') {
-            encoded.push(char::from(byte));
-        } else {
-            encoded += &format!("%{byte:02X}");
-        }
-    }
-    encoded
 }

@@ -5,6 +5,7 @@
 //! indexes the split changes, so a program with any of them is not split.
 
 use std::ops::Range;
+use wasmparser::BinaryReader;
 
 /// An instruction that the split changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,7 +52,7 @@ pub(super) fn for_each(
     table_slot: u32,
     visit: &mut dyn FnMut(Instruction, Range<usize>) -> Option<()>,
 ) -> Option<()> {
-    let mut reader = Reader { body, offset: 0 };
+    let mut reader = Reader(BinaryReader::new(body, 0));
     // Skip the locals. Each group is a count and a type, which must be `f64`, `f32`, `i64` or `i32` (0x7c to 0x7f).
     let groups_of_locals = reader.index()?;
     for _ in 0..groups_of_locals {
@@ -60,47 +61,29 @@ pub(super) fn for_each(
     }
 
     let mut previous_opcode = 0;
-    while reader.offset < body.len() {
-        let start = reader.offset;
+    while !reader.0.eof() {
+        let start = reader.0.current_position();
         let opcode = reader.byte()?;
         match reader.operands(opcode)? {
             None => {}
             Some(Instruction::Address(value)) if !can_be_address(value, table_slot) => {}
             Some(Instruction::VariableLength) if previous_opcode == I32_CONST => {}
-            Some(instruction) => visit(instruction, start..reader.offset)?,
+            Some(instruction) => visit(instruction, start..reader.0.current_position())?,
         }
         previous_opcode = opcode;
     }
     Some(())
 }
 
-struct Reader<'a> {
-    body: &'a [u8],
-    offset: usize,
-}
+struct Reader<'a>(BinaryReader<'a>);
 
 impl Reader<'_> {
     fn byte(&mut self) -> Option<u8> {
-        let byte = *self.body.get(self.offset)?;
-        self.offset += 1;
-        Some(byte)
-    }
-
-    /// Reads a number in LEB128, without extending its sign.
-    fn leb128(&mut self) -> Option<u64> {
-        let mut value = 0;
-        for shift in (0..64).step_by(7) {
-            let byte = self.byte()?;
-            value |= u64::from(byte & 0x7f) << shift;
-            if byte < 0x80 {
-                return Some(value);
-            }
-        }
-        None
+        self.0.read_u8().ok()
     }
 
     fn index(&mut self) -> Option<usize> {
-        usize::try_from(self.leb128()?).ok()
+        Some(self.0.read_var_u32().ok()? as usize)
     }
 
     /// Reads the index of a memory or a table. Go has one of each.
@@ -118,11 +101,12 @@ impl Reader<'_> {
             // `block`, `loop` and `if`, without a result or with one number.
             0x02..=0x04 => _ = self.byte().filter(|block_type| matches!(block_type, 0x40 | 0x7c..=0x7f))?,
             // `br`, `br_if`, locals and globals.
-            0x0c | 0x0d | 0x20..=0x24 | I32_CONST => _ = self.leb128()?,
+            0x0c | 0x0d | 0x20..=0x24 => _ = self.index()?,
+            I32_CONST => _ = self.0.read_var_i32().ok()?,
             // `br_table`, with its default target.
             0x0e => {
                 for _ in 0..=self.index()? {
-                    self.leb128()?;
+                    self.index()?;
                 }
             }
             0x10 => found = Some(Instruction::Call { function_index: self.index()? }),
@@ -133,7 +117,7 @@ impl Reader<'_> {
             // Loads and stores. A higher bit of the alignment would announce the index of a memory.
             0x28..=0x3e => {
                 self.byte().filter(|alignment| *alignment <= 3)?;
-                self.leb128()?;
+                self.index()?;
                 if opcode == I64_LOAD {
                     found = Some(Instruction::I64Load);
                 }
@@ -145,17 +129,10 @@ impl Reader<'_> {
                 found = Some(Instruction::VariableLength);
             }
             // `i64.const`.
-            0x42 => {
-                let value = self.leb128()?;
-                // The sign of a LEB128 number is bit 6 of its last byte.
-                let is_negative = self.body[self.offset - 1] & 0x40 != 0;
-                if !is_negative {
-                    found = Some(Instruction::Address(value));
-                }
-            }
+            0x42 => found = u64::try_from(self.0.read_var_i64().ok()?).ok().map(Instruction::Address),
             // The constants of floats.
-            0x43 => self.offset += 4,
-            0x44 => self.offset += 8,
+            0x43 => _ = self.0.read_f32().ok()?,
+            0x44 => _ = self.0.read_f64().ok()?,
             0xfc => match self.byte()? {
                 // Saturating conversions.
                 0..=7 => {}

@@ -19,7 +19,6 @@ use crate::init::text::{ClusterText, line_of_missing_requests};
 use crate::init::workflow::{self, Workflow};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
-use std::fs;
 use std::io::Write;
 use std::path::Path;
 
@@ -38,7 +37,7 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     let result = CalmRun::of(CLUSTER_FILE, environment, out);
     let is_ready = match &result {
         Ok(run) => {
-            let text = fs::read_to_string(CLUSTER_FILE).unwrap_or_default();
+            let text = files::read_text(Path::new(CLUSTER_FILE), "cluster file")?;
             let requests_todo = line_of_missing_requests(&text).map(|line| format!("{CLUSTER_FILE}:{line}"));
             calm_run::print(run, requests_todo.as_deref(), environment, out)?
         }

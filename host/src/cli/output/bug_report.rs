@@ -11,6 +11,7 @@ use crate::cli::arguments::bug_report::{BugReport, picture_file, picture_files};
 use crate::cli::results::account::SeedAccount;
 use crate::cluster::Built;
 use crate::cluster::guests::Guests;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use raftbox_explain::failure::{FailureAccount, PICTURE_MARK, REPORT_MARK};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files::{self, Sealed};
@@ -18,6 +19,9 @@ use raftbox_tools::masking::Secrets;
 use std::fs;
 use std::io::Write;
 use std::path::PathBuf;
+
+/// The characters of a file's name that a link in Markdown escapes.
+const ESCAPED_IN_LINKS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.');
 
 const FLAG: &str = "--report";
 
@@ -109,7 +113,8 @@ pub(crate) fn write_files<'a>(
         let account = account.masked(&|text| secrets.masked_text(text));
         let picture = picture_file(file, number);
         PICTURE.write(FLAG, &picture, &account.picture(flags.width, false))?;
-        text += &account.markdown(Some(&picture.file_name().unwrap_or_default().to_string_lossy()));
+        let file_name = picture.file_name().unwrap_or_default().to_string_lossy();
+        text += &account.markdown(Some(&utf8_percent_encode(&file_name, ESCAPED_IN_LINKS).to_string()));
         writeln!(out, "saved the picture of {} in {}", account.property, picture.display())?;
     }
     if text.is_empty() {

@@ -1,12 +1,13 @@
 //! Prints the first event in which two runs differ, after the last events that are equal.
 
-use super::paint::{BOLD, FAINT, GOOD, cut, format_thousands};
+use super::paint::{BOLD, FAINT, GOOD, cut, format_thousands, padded};
 use crate::Error;
 use crate::cli::results::difference::{ChangedKey, FirstDifference};
 use crate::environment::Environment;
 use raftbox_explain::event_lines::{Line, seconds};
 use serde_json::{Value, json};
 use std::io::{self, Write};
+use unicode_width::UnicodeWidthStr as _;
 
 /// The text for two runs that do not differ.
 pub(crate) const NO_DIFFERENCE: &str = "every event is the same";
@@ -30,7 +31,7 @@ pub(crate) fn print(
     let at = lines.iter().flatten().map(|line| line.at).min().unwrap_or(0);
     writeln!(out, "the first difference is event {event}, at {} s:", seconds(at).trim())?;
 
-    let name_width = run_names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
+    let name_width = run_names.iter().map(|name| name.width()).max().unwrap_or(0);
     let line_width = environment.width.map(|columns| columns.saturating_sub(name_width + 2));
     for line in &difference.context {
         writeln!(out, "{FAINT}{:name_width$}  {}{FAINT:#}", "", cut(&line.to_string(), line_width))?;
@@ -40,7 +41,7 @@ pub(crate) fn print(
             Some(line) => line.to_string(),
             None => "     (the run has ended)".into(),
         };
-        writeln!(out, "{BOLD}{name:<name_width$}{BOLD:#}  {}", cut(&text, line_width))?;
+        writeln!(out, "{BOLD}{}{BOLD:#}  {}", padded(name, name_width), cut(&text, line_width))?;
     }
     Ok(())
 }

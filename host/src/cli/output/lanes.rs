@@ -15,6 +15,7 @@
 
 use super::paint::{BAD, FAINT};
 use anstyle::Style;
+use raftbox_check::history::linearizability::drawing::escaped;
 use raftbox_event::printable;
 use raftbox_programs::interrupt::{StepKind, StoryStep};
 use std::collections::BTreeSet;
@@ -113,7 +114,7 @@ fn draw_lane(name: &str, lane: &[&Row<'_>], x: usize, bottom: usize) -> String {
 }
 
 fn label(x: usize, y: usize, class: &str, text: &str) -> String {
-    let text = printable(text).replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
+    let text = escaped(&printable(text));
     format!("<text x=\"{x}\" y=\"{y}\" class=\"{class}\">{text}</text>\n")
 }
 

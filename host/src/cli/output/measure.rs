@@ -6,7 +6,7 @@
 //!
 //! Each run has several measured quantities, such as its time without a leader.
 
-use super::paint::{BOLD, DOUBT, FAINT, format_thousands, print_marked};
+use super::paint::{BOLD, DOUBT, FAINT, format_thousands, padded, print_marked};
 use crate::cli::arguments::measuring::Measuring;
 use crate::environment::Environment;
 use crate::{Error, Summary};
@@ -19,6 +19,7 @@ use raftbox_tools::measure::{Distribution, LargestGroup, Quantity, Series, expor
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::path::Path;
+use unicode_width::UnicodeWidthStr as _;
 
 /// The cell of a quantity that no run has.
 const MISSING: &str = "-";
@@ -193,11 +194,11 @@ fn print_comparison(all_series: &[Series], quantity: Quantity, out: &mut dyn Wri
 
 /// Prints rows below their heading. The first column is aligned to the left, and the others to the right.
 fn print_table(rows: &[Vec<String>], out: &mut dyn Write) -> io::Result<()> {
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let width = |column: usize| rows.iter().map(|row| row[column].width()).max().unwrap_or(0);
 
     writeln!(out)?;
     for (index, row) in rows.iter().enumerate() {
-        let mut line = format!("{:1$}", row[0], width(0));
+        let mut line = padded(&row[0], width(0));
         for (column, cell) in row.iter().enumerate().skip(1) {
             line += &format!("  {cell:>0$}", width(column));
         }

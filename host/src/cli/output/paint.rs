@@ -6,8 +6,9 @@
 use anstyle::{AnsiColor, Color, Style};
 use raftbox_event::printable;
 use raftbox_explain::event_lines::Tone;
-use std::fmt::Write as _;
 use std::io;
+use textwrap::{Options, WordSplitter};
+use unicode_width::UnicodeWidthStr as _;
 
 pub(crate) const BOLD: Style = Style::new().bold();
 
@@ -58,26 +59,12 @@ pub(crate) fn wrap(text: &str, indent: usize, width: Option<usize>) -> String {
     /// With less room than this, the text stays on one line.
     const COLUMNS_MIN: usize = 20;
 
-    let Some(width) = width.filter(|width| *width >= indent + COLUMNS_MIN) else {
-        return text.split_whitespace().collect::<Vec<_>>().join(" ");
-    };
+    let line = Vec::from_iter(text.split_whitespace()).join(" ");
+    let Some(width) = width.filter(|width| *width >= indent + COLUMNS_MIN) else { return line };
 
-    let mut out = String::new();
-    let mut column = indent;
-    for word in text.split_whitespace() {
-        let len = word.chars().count();
-        if column > indent && column + 1 + len > width {
-            write!(out, "\n{:indent$}", "").expect("writing to a string cannot fail");
-            column = indent;
-        }
-        if column > indent {
-            out.push(' ');
-            column += 1;
-        }
-        out.push_str(word);
-        column += len;
-    }
-    out
+    // Paths and the names of properties stay whole, so that people can copy them.
+    let options = Options::new(width - indent).break_words(false).word_splitter(WordSplitter::NoHyphenation);
+    textwrap::wrap(&line, options).join(&format!("\n{:indent$}", ""))
 }
 
 /// Prints a wrapped sentence behind a coloured mark. Its control characters do not reach the terminal.
@@ -98,12 +85,22 @@ pub(crate) fn print_row(label: &str, text: &str, width: Option<usize>, out: &mut
 
 /// Cuts a line to `width` columns, and marks the cut with `…`.
 pub(crate) fn cut(line: &str, width: Option<usize>) -> String {
-    match width {
-        Some(width) if line.chars().count() > width => {
-            line.chars().take(width.saturating_sub(1)).chain(['…']).collect()
+    let Some(width) = width.filter(|width| line.width() > *width) else { return line.to_owned() };
+
+    let mut start = String::new();
+    for letter in line.chars() {
+        start.push(letter);
+        if start.width() >= width {
+            start.pop();
+            break;
         }
-        _ => line.to_owned(),
     }
+    start + "…"
+}
+
+/// Appends spaces to a text until it fills `columns`. `format!` counts characters, but some take two columns or none.
+pub(crate) fn padded(text: &str, columns: usize) -> String {
+    text.to_owned() + &" ".repeat(columns.saturating_sub(text.width()))
 }
 
 /// Formats a number with thousands separators: `12,345`.
@@ -138,6 +135,19 @@ mod tests {
         assert_eq!(wrap("a sentence of six short words", 4, Some(24)), "a sentence of six\n    short words");
         assert_eq!(wrap("a sentence\nof words", 4, None), "a sentence of words");
         assert_eq!(cut("abcdef", Some(4)), "abc…");
+    }
+
+    #[test]
+    fn a_word_is_never_broken() {
+        let word = "a-property-with-a-very-long-name";
+        assert_eq!(wrap(&format!("see {word} now"), 0, Some(20)), format!("see\n{word}\nnow"));
+    }
+
+    #[test]
+    fn a_wide_character_takes_two_columns() {
+        assert_eq!(wrap("一二三四五 六七八九十", 0, Some(20)), "一二三四五\n六七八九十");
+        assert_eq!([cut("一二三", Some(4)), cut("一二三", Some(6))], ["一…", "一二三"]);
+        assert_eq!([padded("李明", 5), padded("Zoe\u{308}", 5)], ["李明 ", "Zoe\u{308}  "]);
     }
 
     #[test]

@@ -12,7 +12,7 @@
 //! such as a reply.
 
 use super::deferred::output_if;
-use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, cut, print_marked, wrap};
+use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, cut, padded, print_marked, wrap};
 use super::{account, frame};
 use crate::Error;
 use crate::cli::arguments::submissions::Submissions;
@@ -28,6 +28,7 @@ use raftbox_tools::search::Conclusion;
 use raftbox_tools::workshop::Finding;
 use serde_json::json;
 use std::io::{self, Write};
+use unicode_width::UnicodeWidthStr as _;
 
 /// The most characters of a quoted line of code.
 const CODE_MAX: usize = 120;
@@ -75,7 +76,7 @@ impl<'a> Table<'a> {
         let headings = args.stages().into_iter().map(|stage| format!(" {:>2}", label(stage))).collect();
         let script_paths = submissions.scripts.iter().map(|script| &script.path);
         let paths = script_paths.chain(submissions.skipped.iter().map(|skipped| &skipped.path));
-        let name_width = paths.map(|path| printable(path).chars().count()).max().unwrap_or(0);
+        let name_width = paths.map(|path| printable(path).width()).max().unwrap_or(0);
         Self { args, submissions, headings, name_width, environment }
     }
 
@@ -95,7 +96,7 @@ impl<'a> Table<'a> {
     }
 
     pub(crate) fn print_row(&self, grade: &Grade, out: &mut dyn Write) -> io::Result<()> {
-        write!(out, "{:1$}", printable(&grade.script), self.name_width)?;
+        write!(out, "{}", padded(&printable(&grade.script), self.name_width))?;
         for (index, heading) in self.headings.iter().enumerate() {
             let (mark, style) = sign(grade.stages.get(index).map(StageGrade::conclusion));
             write!(out, "{style}{mark:>0$}{style:#}", heading.len())?;
@@ -109,7 +110,7 @@ impl<'a> Table<'a> {
     pub(crate) fn print_skipped_rows(&self, out: &mut dyn Write) -> io::Result<()> {
         let dashes = String::from_iter(self.headings.iter().map(|heading| format!("{:>1$}", '-', heading.len())));
         for skipped in &self.submissions.skipped {
-            write!(out, "{:1$}", printable(&skipped.path), self.name_width)?;
+            write!(out, "{}", padded(&printable(&skipped.path), self.name_width))?;
             writeln!(out, "{DOUBT}{dashes}  not graded:{DOUBT:#} it {}", skipped.reason)?;
         }
         Ok(())

@@ -88,7 +88,7 @@ impl Cargo {
 
         let root = Path::new(library["target"]["src_path"].as_str().unwrap_or_default());
         let text = fs::read_to_string(root).map_err(|error| ProgramError(format!("{}: {error}", root.display())))?;
-        let tokens = tokens::read(&mut text.as_str());
+        let tokens = tokens::read(&text).map_err(|error| ProgramError(format!("{}: {error}", root.display())))?;
         let functions = public_functions(&tokens);
         let names: Vec<&str> = functions.iter().map(|function| function.name).collect();
         let (operations, warnings) = NAMES.check(root, &names, &|name| declares(&tokens, name))?;
@@ -260,12 +260,12 @@ mod tests {
             Function { name: "connect", is_async: false, takes_timeout: true },
             Function { name: "read", is_async: true, takes_timeout: false },
         ];
-        assert_eq!(public_functions(&tokens::read(&mut &*source)), expected);
+        assert_eq!(public_functions(&tokens::read(source).unwrap()), expected);
     }
 
     #[test]
     fn a_method_or_an_import_declares_a_name_and_a_call_does_not() {
-        let declares_cas = |mut source| declares(&tokens::read(&mut source), "cas");
+        let declares_cas = |source| declares(&tokens::read(source).unwrap(), "cas");
         for source in ["pub use swaps::cas;", "pub use a::{b, swap as cas};", "impl A { pub fn cas() {} }"] {
             assert!(declares_cas(source), "{source}");
         }

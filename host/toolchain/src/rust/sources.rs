@@ -77,14 +77,15 @@ impl Crate<'_> {
     }
 
     fn visit_file(&self, file: &Path, mut scope: ItemScope, found: &mut LeftOut) {
-        // The compiler has not seen the modules for other platforms, so they can be missing or form a cycle.
+        // The compiler has not seen the modules for other platforms, so they can be missing, broken or form a cycle.
         let Ok(text) = read_to_string(file) else { return };
+        let Ok(tokens) = super::tokens::read(&text) else { return };
         if scope.files.iter().any(|outer| outer.canonicalize().ok() == file.canonicalize().ok()) {
             return;
         }
         scope.files.push(file.to_owned());
         scope.is_in_inline_module = false;
-        self.visit_items(&super::tokens::read(&mut text.as_str()), scope, found);
+        self.visit_items(&tokens, scope, found);
     }
 
     /// Visits the items in a file or between braces.

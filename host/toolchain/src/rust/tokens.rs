@@ -1,4 +1,4 @@
-//! A small lexer for Rust, which suffices to find attributes, modules and functions in the user's sources.
+//! Gives the tokens of the user's Rust sources a form that patterns of slices can match. `proc-macro2` is the lexer.
 //!
 //! As in a macro, brackets form nested groups. Each punctuation mark is a token of its own:
 //!
@@ -8,14 +8,14 @@
 //!          Word("mod"), Word("b"), Word(";")
 //! ```
 //!
-//! Each function takes the unread `rest` of the text, and advances it. Any text is accepted, also an incomplete one.
-//!
-//! raftbox avoids `syn`, because cargo would then build it and `proc-macro2` a second time.
+//! raftbox avoids `syn`, because cargo would then build it a second time.
 
-/// A token of Rust source. Plain comments and character literals are skipped.
+use proc_macro2::{LexError, TokenStream, TokenTree};
+
+/// A token of Rust source. Its text is a part of that source. Plain comments are skipped.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Token<'a> {
-    /// A name, a number or one punctuation mark.
+    /// A name, a number, a character in quotes or one punctuation mark.
     Word(&'a str),
     /// The inside of a string, with its escapes.
     Text(&'a str),
@@ -25,95 +25,41 @@ pub(super) enum Token<'a> {
     Group(char, Vec<Token<'a>>),
 }
 
-/// Reads up to the end of the text or of the current group.
-pub(super) fn read<'a>(rest: &mut &'a str) -> Vec<Token<'a>> {
+/// Returns the tokens of a whole file.
+pub(super) fn read(source: &str) -> Result<Vec<Token<'_>>, LexError> {
+    Ok(convert(source.parse()?, source))
+}
+
+fn convert(stream: TokenStream, source: &str) -> Vec<Token<'_>> {
     let mut tokens = Vec::new();
-    loop {
-        *rest = rest.trim_start();
-        let Some(first) = rest.chars().next() else { return tokens };
-        match read_word(rest, first) {
-            ")" | "]" | "}" => return tokens,
-            "(" | "[" | "{" => tokens.push(Token::Group(first, read(rest))),
-            "/" if rest.starts_with(['/', '*']) => tokens.extend(read_comment(rest)),
-            "\"" => tokens.push(Token::Text(read_quoted(rest, '"'))),
-            // This is a character such as `'\n'` or `'a'`. A lifetime has no second quote.
-            "'" if rest.starts_with('\\') || rest.chars().nth(1) == Some('\'') => _ = read_quoted(rest, '\''),
-            // A raw string ends with as many `#` as it begins with.
-            "r" | "br" | "cr" if rest.starts_with(['#', '"']) => {
-                let hashes = read_until(rest, "\"");
-                tokens.push(Token::Text(read_until(rest, &format!("\"{hashes}"))));
+    for tree in stream {
+        let text = &source[tree.span().byte_range()];
+        // The lexer turns a doc comment into the tokens of `#[doc = "…"]`. Each has the span of the whole comment.
+        let is_doc = text.starts_with("//") || text.starts_with("/*");
+        match tree {
+            TokenTree::Group(_) if is_doc => tokens.push(doc_comment(text)),
+            _ if is_doc => {}
+            TokenTree::Group(group) => {
+                let bracket = char::from(text.as_bytes()[0]);
+                tokens.push(Token::Group(bracket, convert(group.stream(), source)));
             }
-            word => tokens.push(Token::Word(word)),
+            _ => tokens.push(inside_quotes(text).map_or(Token::Word(text), Token::Text)),
         }
     }
+    tokens
 }
 
-/// Reads a name or a number, or else only the `first` character.
-fn read_word<'a>(rest: &mut &'a str, first: char) -> &'a str {
-    let is_raw_identifier = rest.starts_with("r#") && !rest["r#".len()..].starts_with(['#', '"']);
-    let name = if is_raw_identifier { &rest["r#".len()..] } else { *rest };
-    let after_name = name.trim_start_matches(|letter: char| letter.is_alphanumeric() || letter == '_');
-    let len = (rest.len() - after_name.len()).max(first.len_utf8());
-    read_token(rest, Some(len), "")
+/// Reads a comment that begins with `///`, `//!`, `/**` or `/*!`.
+fn doc_comment(comment: &str) -> Token<'_> {
+    let (opening, rest) = comment.split_at("///".len());
+    let text = if opening.starts_with("/*") { rest.trim_end_matches("*/") } else { rest };
+    Token::Doc { text, is_inner: opening.ends_with('!') }
 }
 
-/// Reads up to a closing quote that no backslash escapes.
-fn read_quoted<'a>(rest: &mut &'a str, quote: char) -> &'a str {
-    let mut is_escaped = false;
-    let len = rest.find(|letter| {
-        let is_end = letter == quote && !is_escaped;
-        is_escaped = letter == '\\' && !is_escaped;
-        is_end
-    });
-    read_token(rest, len, quote.encode_utf8(&mut [0; 4]))
-}
-
-/// Reads a comment after its first slash. Returns a token only for a doc comment.
-fn read_comment<'a>(rest: &mut &'a str) -> Option<Token<'a>> {
-    let slash_or_star = read_token(rest, Some(1), "");
-    let text = if slash_or_star == "/" {
-        read_token(rest, rest.find('\n'), "")
-    } else {
-        read_token(rest, block_comment_len(rest), "*/")
-    };
-
-    // `///` and `/**` begin doc comments, but `////` and `/***` do not.
-    match text.strip_prefix(slash_or_star) {
-        Some(text) if !text.starts_with(slash_or_star) => Some(Token::Doc { text, is_inner: false }),
-        _ => Some(Token::Doc { text: text.strip_prefix('!')?, is_inner: true }),
-    }
-}
-
-/// Returns the offset of the `*/` that ends a block comment, which can contain others.
-fn block_comment_len(text: &str) -> Option<usize> {
-    let mut depth = 0;
-    let mut offset = 0;
-    loop {
-        match text.as_bytes().get(offset..offset + 2)? {
-            b"*/" if depth == 0 => return Some(offset),
-            b"*/" => {
-                depth -= 1;
-                offset += 2;
-            }
-            b"/*" => {
-                depth += 1;
-                offset += 2;
-            }
-            _ => offset += 1,
-        }
-    }
-}
-
-/// Returns the text before `terminator`, and advances past both.
-fn read_until<'a>(rest: &mut &'a str, terminator: &str) -> &'a str {
-    read_token(rest, rest.find(terminator), terminator)
-}
-
-/// Returns the next `len` bytes, and advances past them and their `terminator`. Without a length, it reads all.
-fn read_token<'a>(rest: &mut &'a str, len: Option<usize>, terminator: &str) -> &'a str {
-    let (token, after_token) = rest.split_at(len.unwrap_or(rest.len()));
-    *rest = after_token.get(terminator.len()..).unwrap_or_default();
-    token
+/// Returns the text between the first and the last double quote.
+fn inside_quotes(literal: &str) -> Option<&str> {
+    let (_, after_opening) = literal.split_once('"')?;
+    Some(after_opening.rsplit_once('"')?.0)
 }
 
 #[cfg(test)]
@@ -123,8 +69,10 @@ mod tests {
 
     #[test]
     fn brackets_in_comments_strings_and_characters_end_no_group() {
-        let source = "{ /* } /* ü */ } */ '}' '\\'' \"\\\"}\\\\\" r#\"\"}\"# 'a r#fn //// }\n/// }\n/**/ } //! é";
+        let source = "{ /* } /* ü */ } */ '}' '\"' \"\\\"}\\\\\" r#\"\"}\"# 'a r#fn //// }\n/// }\n/**/ } //! é";
         let inner = vec![
+            Word("'}'"),
+            Word("'\"'"),
             Text("\\\"}\\\\"),
             Text("\"}"),
             Word("'"),
@@ -132,11 +80,17 @@ mod tests {
             Word("r#fn"),
             Doc { text: " }", is_inner: false },
         ];
-        assert_eq!(read(&mut { source }), [Group('{', inner), Doc { text: " é", is_inner: true }]);
+        assert_eq!(read(source).unwrap(), [Group('{', inner), Doc { text: " é", is_inner: true }]);
 
         // No incomplete text causes a panic.
         for (end, _) in source.char_indices() {
-            read(&mut &source[..end]);
+            _ = read(&source[..end]);
         }
+    }
+
+    #[test]
+    fn a_file_can_begin_with_a_byte_order_mark() {
+        let tokens = read("\u{feff}/** ü */\r\nmod a;").unwrap();
+        assert_eq!(tokens, [Doc { text: " ü ", is_inner: false }, Word("mod"), Word("a"), Word(";")]);
     }
 }

@@ -7,35 +7,51 @@
 use super::symptoms::USIZE_LIMIT;
 use super::tokens::{self, Token};
 
-/// Returns a warning for each line of a source file that gives a `usize` a wide constant. It begins with the line
-/// number.
+/// Returns a warning for each wide constant that a source file gives a `usize`. It begins with the line number.
 pub(super) fn find_in_source(source: &str) -> Vec<String> {
+    // Each build searches all of the user's files, and most of them need no lexer.
+    if !source.contains(") as usize") && !source.contains("usize =") {
+        return Vec::new();
+    }
+    // rustc reports a file that is no Rust, if the build needs it.
+    let Ok(tokens) = tokens::read(source) else { return Vec::new() };
+
     let mut warnings = Vec::new();
-    for (index, mut line) in source.lines().enumerate().filter(|(_, line)| line.contains("usize")) {
-        if let Some(value) = find_wide_value(&tokens::read(&mut line)) {
-            warnings.push(format!("{}: the constant {value} needs 64 bits, but {USIZE_LIMIT}", index + 1));
-        }
+    for (type_name, value) in find_wide_values(&tokens) {
+        let offset = type_name.as_ptr().addr() - source.as_ptr().addr();
+        let line = 1 + source[..offset].matches('\n').count();
+        warnings.push(format!("{line}: the constant {value} needs 64 bits, but {USIZE_LIMIT}"));
     }
     warnings
 }
 
-/// Searches for `: usize = VALUE;` and `(VALUE) as usize`.
-fn find_wide_value(tokens: &[Token<'_>]) -> Option<u64> {
-    (0..tokens.len()).find_map(|start| {
-        let value = match &tokens[start..] {
-            [Token::Word(":"), Token::Word("usize"), Token::Word("="), rest @ ..] => {
-                evaluate(&rest[..rest.iter().position(|token| *token == Token::Word(";"))?])
+/// Searches for `: usize = VALUE;` and `(VALUE) as usize`. Returns each wide value with its word `usize`.
+fn find_wide_values<'a>(tokens: &[Token<'a>]) -> Vec<(&'a str, u64)> {
+    let mut found = Vec::new();
+    for start in 0..tokens.len() {
+        if let Token::Group(_, inner) = &tokens[start] {
+            found.extend(find_wide_values(inner));
+        }
+
+        let (type_name, expression) = match &tokens[start..] {
+            [Token::Word(":"), Token::Word(name @ "usize"), Token::Word("="), rest @ ..] => {
+                let Some(end) = rest.iter().position(|token| *token == Token::Word(";")) else { continue };
+                (*name, &rest[..end])
             }
-            [Token::Group('(', value), Token::Word("as"), Token::Word("usize"), ..] => {
+            [Token::Group('(', value), Token::Word("as"), Token::Word(name @ "usize"), ..] => {
                 // After a name, the parentheses have the arguments of a call.
-                let is_call = matches!(tokens[..start], [.., Token::Word(word)] if word.ends_with(is_part_of_name));
-                if is_call { None } else { evaluate(value) }
+                if matches!(tokens[..start], [.., Token::Word(word)] if word.ends_with(is_part_of_name)) {
+                    continue;
+                }
+                (*name, &value[..])
             }
-            [Token::Group(_, inner), ..] => find_wide_value(inner),
-            _ => None,
+            _ => continue,
         };
-        value.filter(|value| *value > u32::MAX.into())
-    })
+        if let Some(value) = evaluate(expression).filter(|value| *value > u32::MAX.into()) {
+            found.push((type_name, value));
+        }
+    }
+    found
 }
 
 fn is_part_of_name(letter: char) -> bool {
@@ -133,6 +149,7 @@ mod tests {
             ("pub static B: usize = 8 * 1024 * 1024 * 1_024; // bytes", Some(8 << 30)),
             ("f(a, (5_u64 << 30) as usize)", Some(5 << 30)),
             ("let c: usize = 0x1_0000_0000usize + 2 * 3;", Some((1 << 32) + 6)),
+            ("if len > (1_u64 << 33) as usize {\n}", Some(1 << 33)),
             ("const D: usize = 1 << 31;", None),
             ("const E: usize = 1 << 64;", None),
             ("const F: u64 = 1 << 32; let g: usize = count << 32;", None),

@@ -13,6 +13,7 @@
 use super::Attempt;
 use crate::share_link::{Broken, Written};
 use crate::workshop::WorkshopLink;
+use percent_encoding::percent_decode_str;
 
 /// The characters that end a link, apart from white space.
 const DELIMITERS: [char; 11] = [',', ';', '"', '\'', '<', '>', '(', ')', '[', ']', '|'];
@@ -113,7 +114,8 @@ fn is_heading(line: &str) -> bool {
 /// # Errors
 /// If it is damaged.
 pub fn open(link: &str) -> Result<Target, Broken> {
-    let link = decode_percent(link);
+    // Mail programs escape characters such as `#` and `&` in an address.
+    let link = percent_decode_str(link).decode_utf8_lossy();
     if link.contains("workshop.html") || WorkshopLink::is_one(&link) {
         return Ok(Target::Other);
     }
@@ -130,15 +132,6 @@ pub fn open(link: &str) -> Result<Target, Broken> {
         return Ok(name.and_then(Attempt::without_moves).map_or(Target::Other, Target::Start));
     }
     Written::decode(fragment).map(Target::Plan)
-}
-
-/// Restores the characters that mail programs escape in an address.
-fn decode_percent(link: &str) -> String {
-    let mut decoded = link.to_owned();
-    for (escape, character) in [("%23", "#"), ("%26", "&"), ("%3D", "="), ("%3A", ":")] {
-        decoded = decoded.replace(escape, character).replace(&escape.to_lowercase(), character);
-    }
-    decoded
 }
 
 #[cfg(test)]

@@ -49,7 +49,9 @@ pub(crate) fn read(file: &Path) -> Result<LoadedHistory, Error> {
         return read_run_file(file, &bytes);
     }
 
-    let text = files::text(file, bytes, "history")?;
+    let text = files::text(file, &bytes, "history")?;
+    // A history can be large, and its parser needs the memory.
+    drop(bytes);
     let order = if text.starts_with(files::PRINTED_MARK) { EntryOrder::Lines } else { EntryOrder::Timestamps };
     parse(file, &without_colours(&text), order)
 }

@@ -27,6 +27,7 @@ use raftbox_tools::share_link::Written;
 use serde_json::json;
 use std::io::Write;
 use std::path::Path;
+use unicode_width::UnicodeWidthStr as _;
 
 /// A longer name does not widen the column of names.
 const NAME_WIDTH_MAX: usize = 32;
@@ -46,7 +47,7 @@ pub(crate) fn check(
         return Err(wrong(format!("--check: there is no challenge {name:?}; expected one of {}", names.join(", "))));
     }
     let unchecked = read_rows(arguments)?;
-    let widest_label = unchecked.iter().map(|row| row.label().chars().count()).max().unwrap_or(0);
+    let widest_label = unchecked.iter().map(|row| row.label().width()).max().unwrap_or(0);
 
     // Each row is printed at once, because a class can take a minute.
     let mut checker = Checker { assigned, environment, earlier_plans: Vec::new() };
