@@ -49,5 +49,7 @@ pub(crate) use built::Built;
 pub(crate) use changes::Changes;
 pub(crate) use nodes::{Engine, Nodes, with_engine};
 pub(crate) use recipe::Recipe;
+#[cfg(feature = "cli")]
+pub(crate) use saved_results::SavedDivergence;
 pub(crate) use saved_results::SavedResults;
 pub(crate) use servers::Servers;

@@ -13,7 +13,7 @@ pub(crate) mod v0_1_2;
 use raftbox_programs::compat::Version;
 
 /// The old behaviours of the client that a saved run needs. A new run has none, which is the default.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Quirks {
     // Until release 0.1.2.
     /// The workload is that of `v0_1_2`: no bursts, wrong old values, watches of etcd or counts.
@@ -108,5 +108,15 @@ impl Quirks {
             accepts_cut_replies: before_0_1_8,
             trusts_statuses: before_0_1_8,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_run_has_no_quirk() {
+        assert_eq!(Quirks::new(Version::CURRENT), Quirks::default());
     }
 }

@@ -43,6 +43,15 @@ pub(crate) struct SavedResults {
     /// The results of `[expect]`, if the run comes from a file that had only a plan. The replay of a plan checks them,
     /// but that of events does not.
     pub(crate) expectations: Option<Expectations>,
+    /// Only if the run comes from a file that no longer repeated. Its events can then have a wrong result of raftbox.
+    pub(crate) divergence: Option<SavedDivergence>,
+}
+
+/// The finding that the events of an earlier machine do not repeat.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct SavedDivergence {
+    /// The correction of the machine that causes the difference, if one does.
+    pub(crate) correction: Option<String>,
 }
 
 impl SavedResults {
@@ -138,6 +147,6 @@ impl Nodes {
             }
             accounts.push(SavedAccount::new(account));
         }
-        Ok(SavedResults { machine: Some(servers.version), accounts, expectations: None }.add_to(file))
+        Ok(SavedResults { machine: Some(servers.version), accounts, expectations: None, divergence: None }.add_to(file))
     }
 }

@@ -11,7 +11,7 @@ pub fn replay(folder: &Folder, arguments: &str) -> Value {
     serde_json::from_str(&output).unwrap_or_else(|error| panic!("{arguments}: {error}: {output}"))
 }
 
-/// Saves a run file again, and asserts that the new file gives the same digest, failures and accounts. Programs must
+/// Saves a run file again, and asserts that the new file gives the same digest, verdict and accounts. Programs must
 /// not run for that, so none of them can need the behaviour of an old machine. Returns the JSON of the new file.
 pub fn assert_saved_whole(old_file: &Path) -> Value {
     let name = old_file.display();
@@ -22,15 +22,11 @@ pub fn assert_saved_whole(old_file: &Path) -> Value {
     // An account names its file in the command for the debugger.
     fs::rename(folder.path("new.run"), folder.path("old.run")).unwrap();
     let new = replay(&folder, "@old.run");
-    for key in ["digest", "recorded_release", "events", "failures", "accounts", "operations"] {
+    let verdict = ["result", "ok", "same", "corrections", "failures"];
+    for key in verdict.into_iter().chain(["digest", "recorded_release", "events", "accounts", "operations"]) {
         assert_eq!(new[key], old[key], "{name}: {key}");
     }
-
-    // The old file fails if a correction of the machine keeps it from repeating.
-    if old["same"] == true {
-        assert_eq!((&new["result"], &new["ok"]), (&old["result"], &old["ok"]), "{name}");
-    }
     let has_guests = new["program"].is_null();
-    assert!(new["same"] == true && new["repeated"] == has_guests, "{name}: {new}");
+    assert_eq!(new["repeated"], has_guests, "{name}");
     new
 }

@@ -116,8 +116,8 @@ impl<'a> Replay<'a> {
 
         // A diverged run shows the recorded events, so its digest proves nothing.
         let has_recorded_events = self.file.head.digest.is_none_or(|digest| digest == report.digest());
-        let is_same = has_recorded_events && !matches!(mode, Mode::Diverged { .. });
-        let saved = self.saved.as_ref().filter(|_| is_same);
+        let is_same = has_recorded_events && mode.divergence().is_none();
+        let saved = self.saved.as_ref().filter(|_| has_recorded_events);
         if let Some(saved) = saved {
             report.expectations.clone_from(&saved.expectations);
         }
@@ -146,7 +146,7 @@ impl<'a> Replay<'a> {
             if !has_recorded_events {
                 return Err(wrong("--out: the replay differs from the recorded run, so it was not saved"));
             }
-            let size = files::write_run(new_file, &self.whole_file(&report, all_accounts)?)?;
+            let size = files::write_run(new_file, &self.whole_file(&comparison.mode, &report, all_accounts)?)?;
             replay::print_saved(new_file, size, &mut output_if(output.format.is_text(), out))?;
         }
         if output.is_brief() {
@@ -168,7 +168,7 @@ impl<'a> Replay<'a> {
             (Mode::Current, Some(nodes)) => {
                 with_engine!(nodes.engine()?, |engine| watch.run_plan(engine, &header.bytes(), Keep::All))
             }
-            (Mode::Recorded | Mode::Diverged { .. }, _) | (_, None) => watch.show_recorded_events(file),
+            (Mode::Recorded(_) | Mode::Diverged { .. }, _) | (_, None) => watch.show_recorded_events(file),
         }?;
         let report = watch.finish(finished)?;
         report.check_settings_accepted()?;
@@ -177,7 +177,9 @@ impl<'a> Replay<'a> {
 
     /// For a file of an earlier release, this can need a replay of its own.
     fn choose_mode(&self) -> Result<Mode, Error> {
-        let Some(nodes) = &self.nodes else { return Ok(Mode::Recorded) };
+        let Some(nodes) = &self.nodes else {
+            return Ok(Mode::Recorded(self.saved.as_ref().and_then(|saved| saved.divergence.clone())));
+        };
         if self.args.current {
             return Ok(Mode::Current);
         }
@@ -243,7 +245,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Returns the recorded run with all its events, its code and its results. It keeps its digest.
-    fn whole_file(&self, report: &Report<'_>, accounts: Vec<SeedAccount>) -> Result<RunFile, Error> {
+    fn whole_file(&self, mode: &Mode, report: &Report<'_>, accounts: Vec<SeedAccount>) -> Result<RunFile, Error> {
         if ENDS_SEEDS.load(Ordering::Relaxed) {
             return Err(wrong("--out: the account was interrupted, so the run was not saved"));
         }
@@ -258,12 +260,19 @@ impl<'a> Replay<'a> {
         let expectations = report.expectations.clone();
         Ok(match nodes {
             Nodes::Guests(guests, _) if expectations.is_none() => file.with_guests(guests.packed()),
-            Nodes::Guests(guests, _) => SavedResults { machine: None, accounts: Vec::new(), expectations }
-                .add_to(file.with_guests(guests.packed())),
+            Nodes::Guests(guests, _) => {
+                SavedResults { machine: None, accounts: Vec::new(), expectations, divergence: None }
+                    .add_to(file.with_guests(guests.packed()))
+            }
             Nodes::Programs(servers) => {
                 let accounts =
                     accounts.into_iter().map(|seed_account| SavedAccount::new(seed_account.account)).collect();
-                let results = SavedResults { machine: Some(servers.version), accounts, expectations };
+                let results = SavedResults {
+                    machine: Some(servers.version),
+                    accounts,
+                    expectations,
+                    divergence: mode.divergence(),
+                };
                 results.add_to(file.with_guests(self.file.guests().to_vec()))
             }
         })

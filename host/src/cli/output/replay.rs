@@ -52,13 +52,15 @@ pub(crate) fn print_comparison(
         Mode::Repeat => ("✗ not as recorded", BAD),
         Mode::Current if comparison.has_programs => ("(run with the current programs)", FAINT),
         Mode::Current => ("(run with the current node)", FAINT),
-        Mode::Recorded => ("(these are the recorded events; another version of raftbox ran them)", FAINT),
-        Mode::Diverged { .. } => ("(these are the recorded events; this version runs them differently)", BAD),
+        Mode::Recorded(None) => ("(these are the recorded events; another version of raftbox ran them)", FAINT),
+        Mode::Recorded(Some(_)) | Mode::Diverged { .. } => {
+            ("(these are the recorded events; this version runs them differently)", BAD)
+        }
     };
     writeln!(out, "{FAINT}digest      {FAINT:#}{digest}  {style}{verdict}{style:#}")?;
 
-    if let Mode::Diverged { correction, .. } = &comparison.mode {
-        match correction {
+    if let Some(divergence) = comparison.mode.divergence() {
+        match divergence.correction {
             Some(correction) => writeln!(out, "{FAINT}corrected   {FAINT:#}{correction}")?,
             None => writeln!(out, "{BAD}✗{BAD:#} no known correction explains the difference")?,
         }
@@ -103,13 +105,10 @@ pub(crate) fn print_ending(
 }
 
 pub(crate) fn json(comparison: &Comparison, scenario: &Scenario) -> Replayed {
-    let corrections = match &comparison.mode {
-        Mode::Diverged { correction: Some(correction), .. } => vec![correction.to_string()],
-        _ => Vec::new(),
-    };
+    let corrections = Vec::from_iter(comparison.mode.divergence().and_then(|divergence| divergence.correction));
     Replayed {
         same: comparison.is_same,
-        repeated: !matches!(comparison.mode, Mode::Recorded),
+        repeated: !matches!(comparison.mode, Mode::Recorded(_)),
         recorded_digest: comparison.recorded_digest.map(|digest| digest.to_string()),
         recorded_release: comparison.recorded_release,
         corrections,
