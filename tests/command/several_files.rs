@@ -63,6 +63,8 @@ fn a_mistake_in_a_later_file_or_in_an_output_comes_before_the_first_seed() {
         ("@good.toml --pack @both.pack", "--pack holds one search, but there are several: bad.toml, good.toml"),
         ("@good.toml --data @both.csv", "--data holds one search"),
         ("@good.toml --plot @both.svg", "--plot holds one search"),
+        ("calm --harm @harm.toml", "--harm is for servers"),
+        ("calm --save-files @files", "--save-files is for programs"),
         ("calm --late 1ms", "--late is for programs"),
     ] {
         let text = project.run(&format!("test --seeds 0..2 @bad.toml {rest}"), 2);
@@ -74,10 +76,11 @@ fn a_mistake_in_a_later_file_or_in_an_output_comes_before_the_first_seed() {
 #[test]
 fn an_error_in_one_search_keeps_the_results_of_the_others() {
     let project = Project::new();
-    // Only the search knows that its cluster has no servers to harm.
-    let text = project.run("test calm @bad.toml --seeds 0..2 --harm @harm.toml --artifacts @out", 1);
-    assert!(text.ends_with("FAIL\t2 files: 1 failed (bad.toml), 1 could not run (calm)\n"), "{text}");
-    assert!(project.0.read("out/junit.xml").contains("<error message=\"--harm is for servers"));
+    // Only a running guest knows which values it accepts.
+    project.0.write("odd.toml", "for = '1s'\nnode.heartbeat = '0s'\n");
+    let text = project.run("test @odd.toml @bad.toml --seeds 0..2 --artifacts @out", 1);
+    assert!(text.ends_with("FAIL\t2 files: 1 failed (bad.toml), 1 could not run (odd.toml)\n"), "{text}");
+    assert!(project.0.read("out/junit.xml").contains("<error message="));
     assert!(project.0.read("out/repeat.sh").contains("bad.toml --seeds 0"));
 }
 

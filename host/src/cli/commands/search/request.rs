@@ -14,6 +14,7 @@ use crate::cli::arguments::run_files::{OutputPaths, Questions, Sharing};
 use crate::cli::work::{seeds, sharing};
 use crate::cluster::{Built, Changes};
 use crate::tool::Tool;
+use raftbox_scenario::Scenario;
 use raftbox_tools::error::wrong;
 use std::ops::Range;
 use std::path::Path;
@@ -109,23 +110,29 @@ impl<'a> ClusterSearch<'a> {
 
     /// Checks whether a built cluster can do what the flags ask for.
     pub(crate) fn check_cluster(&self, built: &Built) -> Result<(), Error> {
-        if built.scenario.faults.walk && (self.measuring.is_wanted() || self.comparison.is_some()) {
+        self.check_scenario(&built.scenario)?;
+        if self.execution.pack.is_some() && built.kept_goal().is_some() {
+            return Err(wrong("--pack: a kept file needs its cluster file; pack that one instead"));
+        }
+        built.check_settings(self.seed_range(built).start)
+    }
+
+    /// Makes those of these checks that need no build.
+    pub(crate) fn check_scenario(&self, scenario: &Scenario) -> Result<(), Error> {
+        if scenario.faults.walk && (self.measuring.is_wanted() || self.comparison.is_some()) {
             return Err(wrong(format!(
                 "{} is a walk, which sets the clocks as it likes, so raftbox cannot measure it; try `chaos`",
                 self.name
             )));
         }
-        if self.execution.pack.is_some() && built.kept_goal().is_some() {
-            return Err(wrong("--pack: a kept file needs its cluster file; pack that one instead"));
+        if !scenario.has_programs() {
+            self.check_flags_for_guests(scenario)?;
         }
-        if !built.scenario.has_programs() {
-            self.check_flags_for_guests(built)?;
-        }
-        built.check_settings(self.seed_range(built).start)
+        Ok(())
     }
 
     /// Refuses the flags that need programs, and `--share` if no link can describe these guests.
-    fn check_flags_for_guests(&self, built: &Built) -> Result<(), Error> {
+    fn check_flags_for_guests(&self, scenario: &Scenario) -> Result<(), Error> {
         if self.harm_file.is_some() {
             return Err(wrong("--harm is for servers; for a Raft guest, `deep` follows a wrong step to its harm"));
         }
@@ -133,7 +140,7 @@ impl<'a> ClusterSearch<'a> {
             return Err(wrong("--save-files is for programs; the files of a Raft guest have no names"));
         }
         if self.sharing.share {
-            sharing::check_can_share(&built.scenario)?;
+            sharing::check_can_share(scenario)?;
         }
         Ok(())
     }

@@ -5,12 +5,14 @@
 
 use super::plan::Plan;
 use crate::cli::arguments::request::Request;
+use crate::cli::commands::search::request::ClusterSearch;
 use crate::cli::commands::test_program;
 use crate::cli::work::outputs;
 use crate::cluster::{Recipe, Servers};
 use crate::environment::Environment;
 use crate::paths::is_scenario_file;
 use crate::subject::Subject;
+use crate::tool::Tool;
 use crate::{Error, pack};
 use raftbox_scenario::Program;
 use raftbox_tools::error::wrong;
@@ -29,7 +31,12 @@ pub(super) fn check<'a>(plan: &'a Plan, environment: &Environment) -> Result<Opt
     for request in plan.requests() {
         outputs::check(request)?;
         match read(request) {
-            Ok(recipe) => recipes.extend(recipe.map(|recipe| (request, recipe))),
+            Ok(Some(recipe)) => {
+                let name = request.runs.subject.name();
+                ClusterSearch::new(request, Tool::Hunt, &name).check_scenario(&recipe.scenario)?;
+                recipes.push((request, recipe));
+            }
+            Ok(None) => {}
             Err(Error::Build(_)) => return Ok(Some(request)),
             Err(error) => return Err(error),
         }
