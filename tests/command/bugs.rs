@@ -46,6 +46,7 @@ fn search(ledger: &Path) -> Result<Summary, Error> {
         forecast: None,
         about: Default::default(),
         run_name: "planted".into(),
+        secrets: Default::default(),
         read_earlier_results: Box::new(|_| Ok(Default::default())),
         create_worker: Box::new(move |_| Ok(Box::new(run))),
         describe_run: Box::new(|_| Ok(String::new())),

@@ -79,3 +79,21 @@ fn reports_mask_what_a_server_prints_but_the_terminal_and_the_commands_do_not() 
         assert!(text.contains("hunter2.toml --seeds") && !text.contains("planted hunter2"), "{text}");
     }
 }
+
+#[test]
+fn a_ledger_masks_the_failures_and_the_excused_exits_that_it_quotes() {
+    for (line, keys, expected_code) in [("panic: wrong hunter2", "", 1), ("wrong hunter2", "exits = ['wrong']", 0)] {
+        let folder = Folder::new();
+        folder.server_with_codes(&[&format!("{line}, planted\n")], |_| 2);
+        let program = format!("[program]\nwasm = 'server.wasm'\nenv.PASSWORD = 'hunter2'\n{keys}");
+        folder.write("c.toml", format!("nodes = 1\nfor = '1s'\n{program}"));
+
+        let (said, code) = folder.command("test @c.toml --seeds 0..2 --ledger @a.jsonl");
+        assert!(code == expected_code && said.contains("hunter2"), "{said}");
+        let (merged, code) = folder.command("merge @a.jsonl");
+        assert_eq!(code, expected_code, "{merged}");
+        for text in [folder.read("a.jsonl"), merged] {
+            assert!(text.contains("wrong *******, planted") && !text.contains("hunter"), "{text}");
+        }
+    }
+}

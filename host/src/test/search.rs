@@ -29,6 +29,7 @@ use raftbox_tools::hunt::coverage::Coverage;
 use raftbox_tools::hunt::ledger::{self, Before};
 use raftbox_tools::hunt::tally::Tally;
 use raftbox_tools::hunt::{DETERMINISM, Outcome};
+use raftbox_tools::masking::Secrets;
 use raftbox_tools::scope::{Item, Scope, Topic};
 use raftbox_tools::search::{About, Probes, Searchable, Worker};
 use std::sync::atomic::Ordering;
@@ -62,6 +63,7 @@ impl Runner {
         Searchable {
             about,
             run_name: names.current.clone(),
+            secrets: Secrets::default(),
             inputs: Some(Box::new(Disks(runners.iter().map(|runner| &runner.binary.settings.disk).collect()))),
             probes: first.probes.as_deref().map(|probes| probes as &dyn Probes),
             read_earlier_results: Box::new(move |ledger| {

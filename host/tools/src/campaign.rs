@@ -30,6 +30,7 @@ use crate::hunt::ledger::Before;
 use crate::hunt::settings::refused;
 use crate::hunt::story;
 use crate::hunt::tally::Tally;
+use crate::masking::Secrets;
 use crate::search::{About, Search, Searchable, Summary};
 use raftbox_event::units::Span;
 use raftbox_scenario::WrongKey;
@@ -328,6 +329,7 @@ impl<E: Engine<Turn>> Campaign<E> {
             forecast: None,
             about: self.about(),
             run_name: String::new(),
+            secrets: Secrets::default(),
             read_earlier_results: Box::new(|_| Ok(Before::default())),
             create_worker: Box::new(move |twice| {
                 Searchable::cluster_worker(&*create_engine, |seed| self.header(seed), None, twice, &NEVER_INTERRUPTED)

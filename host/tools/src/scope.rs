@@ -328,6 +328,19 @@ impl Scope {
         self.items.retain(|_, items| !items.is_empty());
     }
 
+    /// Applies a mask to each text that can quote a program.
+    #[cfg(not(target_family = "wasm"))]
+    pub(crate) fn mask_quotes(&mut self, mask: impl Fn(&str) -> String) {
+        for item in self.items.values_mut().flat_map(BTreeMap::values_mut) {
+            item.why = mask(&item.why);
+        }
+
+        // The name of a last line is that line without its digits, so no mask would find a secret there.
+        for item in self.items.remove(&Topic::LastLine).into_iter().flat_map(BTreeMap::into_values) {
+            self.add(Topic::LastLine, &raftbox_scenario::judgement::shape(&item.why), item);
+        }
+    }
+
     /// Adds the scope of other runs.
     pub fn merge(&mut self, other: &Self) {
         // A scope from a file can have any counts, so all sums saturate.

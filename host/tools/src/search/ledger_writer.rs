@@ -5,6 +5,8 @@
 //! outdated, because it had other checks, or because a file that the programs read has changed. With `--cover`, a pass
 //! is also outdated unless its search has counted the lines of the same build.
 //!
+//! People pass ledgers on, so a line masks the values of `env` and `headers` in all that it quotes from programs.
+//!
 //! To keep the lines short, a search writes its description and the hash of each file only once. They hold for all
 //! later lines of that search:
 //!
@@ -25,6 +27,7 @@ use crate::hunt::Outcome;
 use crate::hunt::coverage::Covered;
 use crate::hunt::ledger::{self, Before, Entry};
 use crate::hunt::tally::{StoredTally, Tally};
+use crate::masking::Secrets;
 use crate::scope::Topic;
 use raftbox_check::LibraryBug;
 use raftbox_event::trace::Digest;
@@ -212,6 +215,7 @@ pub fn record_search_without_program(about: About, ledger: Option<PathBuf>) -> R
 /// Appends the results of a search to its ledger.
 pub(super) struct LedgerWriter {
     run_name: String,
+    secrets: Secrets,
     /// `None` if the search has no ledger. The writer then does nothing.
     file: Option<(PathBuf, fs::File)>,
     /// The error of the first line that could not be written. The ledger gets no more lines then.
@@ -226,6 +230,7 @@ impl LedgerWriter {
     /// Opens the ledger, if there is one, and reads the earlier results of a subject.
     pub(super) fn open(path: Option<PathBuf>, subject: &Searchable<'_>) -> Result<(Self, EarlierResults), Error> {
         let (writer, content) = Self::open_for_append(path, subject.run_name.clone(), &subject.read_earlier_results)?;
+        let writer = Self { secrets: subject.secrets.clone(), ..writer };
         Ok((writer, content.into_valid_results(subject)))
     }
 
@@ -236,6 +241,7 @@ impl LedgerWriter {
     ) -> Result<(Self, LedgerContent), Error> {
         let mut writer = Self {
             run_name,
+            secrets: Secrets::default(),
             file: None,
             write_error: None,
             known_inputs: BTreeSet::new(),
@@ -286,17 +292,22 @@ impl LedgerWriter {
             tally.to_mut().recorded.remove(Topic::TestName, name);
         }
 
+        let failures = Vec::from_iter(outcome.failures.iter().map(|failure| masked_failure(failure, &self.secrets)));
+        if !self.secrets.is_empty() {
+            tally.to_mut().recorded.mask_quotes(|text| self.secrets.masked_text(text));
+        }
+
         let probes = probes.map(|probes| self.keep_new_probes(probes.fired())).unwrap_or_default();
         let is_first_line = summary.seeds == 0;
         let entry = Entry {
             run: self.run_name.clone(),
             seed: outcome.seed,
             digest: outcome.digest.to_string(),
-            broken: compat::failures::store(&outcome.failures),
+            broken: compat::failures::store(&failures),
         };
         self.append(&Line {
             entry,
-            causes: outcome.failures.iter().map(StoredCause::from_failure).collect(),
+            causes: failures.iter().map(StoredCause::from_failure).collect(),
             events: outcome.events,
             counts: tally.store(),
             covered: outcome.tally.coverage.beyond(&summary.tally.coverage),
@@ -355,6 +366,20 @@ impl LedgerWriter {
             self.write_error = Some(files::unwritten("--ledger", path, &error));
         }
     }
+}
+
+/// Returns a failure as a ledger stores it: without its secrets, and without its violation.
+fn masked_failure(failure: &Failure, secrets: &Secrets) -> Failure {
+    let what = secrets.masked_text(&failure.what);
+    let exit = failure.exit.clone().map(|exit| Exit { message: secrets.masked_text(&exit.message), ..exit });
+
+    // A key has the words of its message without their digits, so no mask would find a secret there.
+    let cause = if what == failure.what || failure.library_bug.is_some() {
+        failure.cause.clone()
+    } else {
+        CauseKey::of_message(&failure.property, exit.as_ref().map_or(&what, |exit| &exit.message))
+    };
+    Failure { what, exit, cause, breach: None, ..failure.clone() }
 }
 
 /// Whether a folder contains the ledger or the current folder.

@@ -11,6 +11,7 @@ use crate::compat::ledgers::SearchQuirks;
 use crate::hunt::causes::Tested;
 use crate::hunt::ledger::Before;
 use crate::hunt::{Outcome, judge_twice_until, judge_until};
+use crate::masking::Secrets;
 use crate::measure::command_with_seed;
 use crate::scope::{KeptGoal, Scope};
 use raftbox_scenario::judgement::Failure;
@@ -64,6 +65,8 @@ pub struct Searchable<'a> {
     pub run_name: String,
     /// Reads its earlier results from a ledger, or returns the number of a wrong line.
     pub read_earlier_results: ReadLedger<'a>,
+    /// The values that its ledger must not quote.
+    pub secrets: Secrets,
     /// The files of the host that its programs read. Guests read none.
     pub inputs: Option<Box<dyn Inputs + 'a>>,
     /// Its probes, if the search counts lines.
