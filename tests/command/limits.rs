@@ -123,3 +123,32 @@ fn a_test_that_exhausts_the_stack_or_the_output_has_no_result() {
         assert!(code == 3 && said.contains(limit), "{}", &said[..said.floor_char_boundary(2_000)]);
     }
 }
+
+/// Returns a program that makes a call that the machine lacks from the function `caller`, and then runs `rest`.
+fn with_missing_call(caller: &str, rest: &str) -> Vec<u8> {
+    let call = "(call $recv (i32.const 1) (i32.const 0) (i32.const 0) (i32.const 0) (i32.const 0) (i32.const 0))";
+    module(&format!(r#"(func ${caller} (drop {call})) (func (export "_start") (call ${caller}) {rest})"#))
+}
+
+#[test]
+fn a_server_that_fails_just_after_a_missing_call_has_no_result() {
+    let exit = "(call $exit (i32.const 7))";
+    let (said, code) = run(&with_missing_call("main.main", exit), ONE_SERVER);
+    assert!(code == 3 && said.contains("S1 calls sock_recv, which raftbox does not support. After that,"), "{said}");
+
+    let exits_later = format!("(call $sleep (i64.const 1000000000)) {exit}");
+    let (said, code) = run(&with_missing_call("main.main", &exits_later), ONE_SERVER);
+    assert!(code == 1 && said.contains("exit code 7"), "{said}");
+}
+
+#[test]
+fn a_test_that_fails_after_its_own_missing_call_has_no_result() {
+    let exit = "(call $exit (i32.const 7))";
+    for (caller, rest, expected_code) in [("main.TestIt", exit, 3), ("main.init", exit, 1), ("main.TestIt", "", 0)] {
+        let folder = Folder::new();
+        folder.write("test.wasm", with_missing_call(caller, rest));
+        let (said, code) = folder.command("test @test.wasm --seeds 0..1 --jobs 1");
+        assert_eq!(code, expected_code, "{caller}: {said}");
+        assert_eq!(said.contains("needs a system call that the simulated machine lacks"), code == 3, "{said}");
+    }
+}

@@ -23,6 +23,7 @@
 //! | `leaders` | demands a leader in each group while nothing is broken |
 //! | `clues` | finds the facts behind a violation |
 //! | `library_bugs` | recognises the violations that a known bug of a library has caused |
+//! | `stuck_follower` | recognises one of those bugs by the log of a follower |
 
 mod clues;
 mod groups;
@@ -36,6 +37,7 @@ mod rulings;
 mod saved;
 mod source;
 mod step;
+mod stuck_follower;
 #[cfg(test)]
 mod tests;
 mod twins;

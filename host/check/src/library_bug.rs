@@ -22,6 +22,9 @@ pub enum LibraryBug {
     /// A follower takes the members of a snapshot, although it keeps a later change in its log.
     #[serde(rename = "hashicorp-raft/snapshot-members")]
     SnapshotMembers,
+    /// A follower with entries beyond its snapshot rejects each request that continues that snapshot.
+    #[serde(rename = "hashicorp-raft/endless-snapshots")]
+    EndlessSnapshots,
 }
 
 impl LibraryBug {
@@ -29,7 +32,7 @@ impl LibraryBug {
     #[must_use]
     pub fn library(self) -> &'static str {
         match self {
-            Self::TermFalls | Self::UnsavedMembers | Self::SnapshotMembers => "hashicorp/raft",
+            Self::TermFalls | Self::UnsavedMembers | Self::SnapshotMembers | Self::EndlessSnapshots => "hashicorp/raft",
         }
     }
 
@@ -40,6 +43,7 @@ impl LibraryBug {
             Self::TermFalls => "two goroutines save the term; github.com/hashicorp/raft/issues/695",
             Self::UnsavedMembers => "dispatchLogs does not return the error of StoreLogs",
             Self::SnapshotMembers => "installSnapshot ignores the changes in the entries that it keeps",
+            Self::EndlessSnapshots => "appendEntries ignores the snapshot; github.com/hashicorp/raft/issues/697",
         }
     }
 }
@@ -50,6 +54,7 @@ impl fmt::Display for LibraryBug {
             Self::TermFalls => "a term falls",
             Self::UnsavedMembers => "a leader uses members that it failed to store",
             Self::SnapshotMembers => "a snapshot undoes a later change of members",
+            Self::EndlessSnapshots => "a follower gets snapshots without end",
         };
         write!(f, "bug of {}: {title}", self.library())
     }

@@ -102,6 +102,7 @@ use machine_limits::MachineLimits;
 use majority::Majority;
 use members::Members;
 use own_assertions::OwnAssertions;
+use raftbox_abi::note::Role;
 use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NAMES_FILE, NodeId, is_client, is_server};
 use raftbox_observe::census::{Census, Resource};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
@@ -357,7 +358,8 @@ impl Programs {
         self.last_event = observed.moment();
         self.machine_limits.observe(observed);
         if let Some(periods) = &mut self.fault_periods {
-            periods.observe(observed, self.startup.has_had_leader && !self.leaders.logs.has_leader());
+            let lacks_leader = self.startup.has_had_leader && !self.leaders.logs.has_leader();
+            periods.observe(observed, lacks_leader, self.startup.election());
         }
 
         // The programs that the operator runs may fail, so its machine is not judged.
@@ -424,7 +426,7 @@ impl Programs {
         self.reached.observe(observed.event, role_report.as_ref(), progress_report.as_ref(), &self.leaders.logs);
 
         // Follow the machine and its process.
-        self.unsupported_calls.observe(observed);
+        self.unsupported_calls.observe(observed, node);
         self.disks.observe(observed, node);
         self.observe_work(observed, node, role_report.as_ref(), progress_report.as_ref());
         let (exits, run, excuses) = self.exits_in_run();
@@ -462,6 +464,14 @@ impl Programs {
         progress: Option<&Report>,
     ) {
         if let Some(report) = role {
+            let campaigns = matches!(report.meaning, Meaning::Role(Role::Candidate | Role::Leader));
+            if let Some(periods) = &mut self.fault_periods
+                && campaigns
+                && report.is_new
+                && self.startup.has_had_leader
+            {
+                periods.record_election(observed.at, self.startup.election());
+            }
             self.startup.record_report(observed.at, report);
         }
 
@@ -505,7 +515,7 @@ impl Programs {
                 return;
             }
             Some(HostLine::Limit(_)) => return,
-            Some(HostLine::Unsupported(call)) => self.unsupported_calls.add(self.last_event.number(), node, call),
+            Some(HostLine::Unsupported(call)) => self.unsupported_calls.add(self.last_event, node, call),
             _ => {}
         }
 

@@ -114,10 +114,14 @@ pub enum MachineLimit {
     Output,
     /// The size of a reply to the built-in client.
     Reply,
+    /// A system call of a test that the machine lacks.
+    SystemCall,
+    /// The programs that a test can start.
+    OtherProgram,
 }
 
 impl MachineLimit {
-    const ALL: [Self; 11] = [
+    const ALL: [Self; 13] = [
         Self::Memory,
         Self::FileSize,
         Self::Children,
@@ -129,6 +133,8 @@ impl MachineLimit {
         Self::TestFiles,
         Self::Output,
         Self::Reply,
+        Self::SystemCall,
+        Self::OtherProgram,
     ];
 
     fn parse(text: &str) -> Option<Self> {
@@ -145,7 +151,15 @@ impl MachineLimit {
     /// Whether the run ends at this limit. After any other, the program goes on, and can still pass.
     #[must_use]
     pub fn ends_run(self) -> bool {
-        !matches!(self, Self::Memory | Self::FileSize | Self::Children | Self::OverlappingMappings)
+        !matches!(
+            self,
+            Self::Memory
+                | Self::FileSize
+                | Self::Children
+                | Self::OverlappingMappings
+                | Self::SystemCall
+                | Self::OtherProgram
+        )
     }
 
     /// Describes the limit with its remedy, to follow the word "needs".
@@ -177,6 +191,8 @@ impl fmt::Display for MachineLimit {
             Self::TestFiles => "more than 2 GiB of data in its files",
             Self::Output => "more than 64 MiB of output",
             Self::Reply => "to read a reply of more than 1 MiB",
+            Self::SystemCall => "a system call that the simulated machine lacks",
+            Self::OtherProgram => "to start a program from outside its module",
         };
         write!(f, "{need}, which is a limit of raftbox")
     }

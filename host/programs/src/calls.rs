@@ -95,7 +95,7 @@ macro_rules! refuse {
     ($linker:expr, $($name:ident($($kind:ty),*);)*) => {$(
         $linker.func_wrap(WASI, stringify!($name), |mut caller: Caller<'_>, $(_: $kind),*| {
             let test = running_test(&caller);
-            let result = caller.data_mut().kernel.console.refuse(stringify!($name), test.as_deref());
+            let result = caller.data_mut().kernel.refuse_call(stringify!($name), test.as_deref());
             to_errno(result, caller.data_mut())
         })?;
     )*};

@@ -237,7 +237,8 @@ pub struct Program {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub exits: Vec<Setting>,
     /// For servers: Whether the server may replace the state of its Raft node by force, for example with
-    /// `RecoverCluster`. That switches most rules of Raft off, so by default such a run has no result.
+    /// `RecoverCluster`, or use one ID in several Raft groups. Both switch most rules of Raft off, so by default such a
+    /// run has no result.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub rescue: bool,
 }

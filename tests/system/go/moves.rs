@@ -106,7 +106,10 @@ fn a_move_that_misses_is_repaired_and_reported() {
 #[test]
 fn chaos_tests_a_restore_only_with_its_levers() {
     let chaos = "profile = 'chaos'\nfaults.rot = false";
-    let (said, code) = run("merge-restore", chaos, "cluster c.toml --seeds=5..20 --jobs=1 --fail-fast");
+    // In seed 4, a deposed leader trims its log, and the library keeps it from catching up.
+    let known = "known = [{ property = 'member-catches-up', cause = 'bug of hashicorp/raft', reason = 'reported' }]";
+    let (said, code) =
+        run("merge-restore", &format!("{chaos}\n{known}"), "cluster c.toml --seeds=2..20 --jobs=1 --fail-fast");
     assert!(code == 1 && said.contains("linearizability"), "{said}");
     assert!(said.contains("`faults.compact = false` stops that"), "{said}");
 

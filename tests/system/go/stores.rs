@@ -93,6 +93,10 @@ fn each_bug_is_found_within_20_seeds_and_has_a_true_account() {
         if *bug == "trusts-the-page-cache" {
             changes.push(("nodes = 2", "nodes = 2\nnode.vary = 'none'"));
         }
+        // A status of 400 proves a bug only if the file says that such a write has no effect.
+        if *bug == "calls-a-timeout-a-rejection" {
+            changes.push(("[client]", "[client]\nrejected = [400]"));
+        }
         // A second thread would only run seeds after the first failure.
         let (said, code) = run(&changes, &["--seeds=0..20", "--fail-fast", "--jobs=1", "--format=json"]);
         let first: Value = serde_json::from_str(said.lines().next().unwrap()).unwrap_or_else(|_| panic!("{said}"));

@@ -45,7 +45,7 @@ pub(super) struct FactGroup<'a> {
     pub(super) needed_to_judge_together: Option<&'static str>,
     /// The events of the overrides, in order. After the first one, the rules of Raft need not hold.
     pub(super) overrides: Vec<EventRef>,
-    /// Describes those overrides, and the start of a twin that no second Raft group explains.
+    /// Describes those overrides, and the first start of a twin.
     pub(super) rescues: Vec<Rescue>,
 }
 
@@ -72,9 +72,7 @@ impl<'a> FactGroup<'a> {
             let kind = life.tap_limit.map(RescueKind::TapGivesUp);
             rescues.extend(kind.map(|kind| Rescue { moment: life.began, machine: life.machine, kind }));
         }
-        if has_twins {
-            rescues.extend(rescues::behind_twins(facts, &steps));
-        }
+        rescues.extend(rescues::of_repeated_id(facts, &steps, has_twins));
 
         // Each reply gets a second step, at the event in which it has left its node.
         replies::add_departures(&mut steps, &facts.machines, has_twins);

@@ -17,8 +17,10 @@
 //! race-ends term=3
 //! ```
 
-use super::RaftFacts;
-use crate::{Breach, Clue, LibraryBug, TermFall, durable_state_monotonic, members_follow_log, term_monotonic};
+use super::{RaftFacts, stuck_follower};
+use crate::{
+    Breach, Clue, LibraryBug, TermFall, durable_state_monotonic, member_catches_up, members_follow_log, term_monotonic,
+};
 use raftbox_abi::note::Role;
 use raftbox_event::{Endpoint, EventNumber};
 use raftbox_observe::facts::{Change, Library, RaftFact};
@@ -58,6 +60,10 @@ impl RaftFacts {
             }
             members_follow_log::NAME => {
                 self.lives_of_culprit(breach).iter().find_map(|life| life.bug_in_members(breach))
+            }
+            member_catches_up::NAME => {
+                let is_stuck = stuck_follower::is_proven(self, breach.culprit?.program(), breach.event);
+                is_stuck.then_some(LibraryBug::EndlessSnapshots)
             }
             _ => None,
         }

@@ -13,10 +13,11 @@
 use super::saved::FROM_DISK;
 use raftbox_event::datagram::Packet;
 use raftbox_event::{
-    Cause, DiskFault, Effect, Event, EventNumber, MessageName, NodeId, Operation, SERVERS_MAX, node_index,
+    Cause, DiskFault, Effect, Event, EventNumber, Lever, MessageName, NodeId, Operation, SERVERS_MAX, node_index,
 };
 use raftbox_observe::{EventRef, Observed};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// A sync that has succeeded.
 #[derive(Clone, Copy, Debug)]
@@ -38,6 +39,8 @@ struct DeliveredPacket {
 pub(super) struct MachineHistory {
     /// The event of each boot.
     boots: Vec<EventNumber>,
+    /// The event of each crash and each exit.
+    stops: Vec<EventNumber>,
     pub(super) writes_files: bool,
     /// The start of each sync that has not ended, by its number.
     pending_syncs: BTreeMap<u64, EventRef>,
@@ -47,6 +50,8 @@ pub(super) struct MachineHistory {
     packets: Vec<DeliveredPacket>,
     /// The events in which raftbox has damaged or replaced its disk.
     damages: Vec<EventNumber>,
+    /// The events in which it has trimmed its log up to a snapshot, because raftbox asked for that.
+    trims: Vec<EventNumber>,
 }
 
 impl MachineHistory {
@@ -81,8 +86,18 @@ impl MachineHistory {
     }
 
     /// Whether raftbox has changed its disk in one of these events.
-    pub(super) fn is_damaged(&self, events: std::ops::Range<EventNumber>) -> bool {
+    pub(super) fn is_damaged(&self, events: Range<EventNumber>) -> bool {
         self.damages.iter().any(|event| events.contains(event))
+    }
+
+    /// Whether the lever `compact` has trimmed its log in one of these events.
+    pub(super) fn is_trimmed(&self, events: Range<EventNumber>) -> bool {
+        self.trims.iter().any(|event| events.contains(event))
+    }
+
+    /// Whether one process has run during all of these events.
+    pub(super) fn keeps_process(&self, events: Range<EventNumber>) -> bool {
+        !self.stops.iter().chain(&self.boots).any(|event| events.contains(event))
     }
 }
 
@@ -136,6 +151,11 @@ impl Machines {
             Event::Cause(Cause::Boot { .. }) => {
                 machine.boots.push(observed.number());
                 machine.pending_syncs.clear();
+            }
+            _ if observed.is_crash() => machine.stops.push(observed.number()),
+            Event::Effect(Effect::Exited { .. } | Effect::Trapped { .. }) => machine.stops.push(observed.number()),
+            Event::Effect(ref effect) if let Some((_, Lever::Compact)) = Lever::performed_in(effect) => {
+                machine.trims.push(observed.number());
             }
             // A change of a directory counts as a write to `NAMES_FILE`.
             Event::Effect(Effect::Write { file, .. }) => machine.writes_files |= file != raftbox_event::NAMES_FILE,

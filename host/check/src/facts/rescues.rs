@@ -31,6 +31,8 @@ pub(crate) enum RescueKind {
     ForcedMembers,
     /// A process starts the node with this ID again, in a lower term.
     StartsOver(String),
+    /// The servers run several Raft groups that use this ID, and their facts name no group.
+    RepeatsIdInGroups(String),
     /// The server has the ID of a node that runs on another machine. That is a mistake, which no key allows.
     SharesId { id: String, other_machine: NodeId },
     /// The tap of the server stops reporting. That is a limit of raftbox, so the file must do without the tap.
@@ -60,6 +62,7 @@ impl fmt::Display for Rescue {
                 "restarts with members that no leader has appended, as after etcd's --force-new-cluster".into()
             }
             RescueKind::StartsOver(id) => format!("starts the node {id} again, in a lower term"),
+            RescueKind::RepeatsIdInGroups(id) => format!("starts a second node with the ID {id}"),
             RescueKind::SharesId { id, other_machine } => {
                 format!("starts the node {id}, which runs on S{other_machine}")
             }
@@ -69,33 +72,52 @@ impl fmt::Display for Rescue {
     }
 }
 
-/// Explains why a group has two nodes with one ID, unless its processes run several nodes at once. Those belong to
-/// several Raft groups, which may well use the same IDs.
-pub(super) fn behind_twins(facts: &RaftFacts, steps: &[FactStep<'_>]) -> Option<Rescue> {
-    let process = |life: &Life<'_>| (life.machine, life.boot);
-    let overlap = |earlier: &Life<'_>, later: &Life<'_>| earlier.last_event > later.began.number();
+/// Returns the first start in a group of a node whose ID another node has.
+///
+/// `has_twins` says that the facts themselves show two such nodes, so that each node is judged alone.
+pub(super) fn of_repeated_id(facts: &RaftFacts, steps: &[FactStep<'_>], has_twins: bool) -> Option<Rescue> {
+    let has_several_groups = runs_several_nodes_at_once(steps);
 
-    let mut last_by_process = BTreeMap::new();
     let mut last_by_id = BTreeMap::new();
-    let mut first_rescue = None;
     for life in lives(steps) {
-        if last_by_process.insert(process(&life), life).is_some_and(|earlier| overlap(&earlier, &life)) {
-            return None;
-        }
-
         let Some(earlier) = last_by_id.insert(life.id, life) else { continue };
+        let is_same_process = process(&earlier) == process(&life);
+        let starts_over = has_twins && is_same_process && life.start.term < earlier.last_term;
+
+        // A node that nobody talks to prints no facts, so it runs for as long as its process does.
+        let runs_silently = earlier.machine != life.machine
+            && facts.machines.history(earlier.machine).keeps_process(earlier.began.number()..life.began.number());
         // A server can read its ID from a disk that raftbox has copied.
         let has_foreign_disk = facts.machines.history(life.machine).is_damaged(EventNumber::FIRST..life.began.number());
-        let kind = if overlap(&earlier, &life) && !has_foreign_disk {
-            RescueKind::SharesId { id: life.id.into(), other_machine: earlier.machine }
-        } else if process(&earlier) == process(&life) && life.start.term < earlier.last_term {
-            RescueKind::StartsOver(life.id.into())
-        } else {
-            continue;
+
+        let id = life.id.into();
+        let kind = match (has_several_groups, overlap(&earlier, &life)) {
+            (true, overlaps) if overlaps || starts_over => RescueKind::RepeatsIdInGroups(id),
+            (false, overlaps) if (overlaps || runs_silently) && !has_foreign_disk => {
+                RescueKind::SharesId { id, other_machine: earlier.machine }
+            }
+            (false, _) if starts_over => RescueKind::StartsOver(id),
+            _ => continue,
         };
-        first_rescue.get_or_insert(Rescue { moment: life.began, machine: life.machine, kind });
+        return Some(Rescue { moment: life.began, machine: life.machine, kind });
     }
-    first_rescue
+    None
+}
+
+/// Whether a process runs nodes of several Raft groups.
+fn runs_several_nodes_at_once(steps: &[FactStep<'_>]) -> bool {
+    let mut last_by_process = BTreeMap::new();
+    lives(steps)
+        .any(|life| last_by_process.insert(process(&life), life).is_some_and(|earlier| overlap(&earlier, &life)))
+}
+
+fn process(life: &Life<'_>) -> (NodeId, usize) {
+    (life.machine, life.boot)
+}
+
+/// Whether a life has a fact after the start of a later one.
+fn overlap(earlier: &Life<'_>, later: &Life<'_>) -> bool {
+    earlier.last_event > later.began.number()
 }
 
 impl RaftFacts {

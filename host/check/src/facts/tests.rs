@@ -27,7 +27,7 @@
 
 use super::*;
 use crate::LibraryBug;
-use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, EventNumber, MessageName};
+use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, EventNumber, Lever, MessageName};
 
 /// The bytes of a packet that carries data.
 const PACKET: &[u8] = &[17, 0, 0, 1, 0, 1, 7, 0, 0, 0, 0];
@@ -35,6 +35,7 @@ const PACKET: &[u8] = &[17, 0, 0, 1, 0, 1, 7, 0, 0, 0, 0];
 /// Collects the facts of a script. The servers in `unsynced` do not sync on purpose.
 fn observed(script: &str, unsynced: &[NodeId]) -> RaftFacts {
     let mut facts = RaftFacts::for_cluster(Servers { groups: vec![0; 3], unsynced: unsynced.into(), are_mixed: false });
+    let compact = Lever::Compact.encode();
     let mut index = 0;
     for (n, line) in (0..).zip(script.split(';').map(str::trim).filter(|line| !line.is_empty())) {
         let (node, rest) = line.split_once(' ').unwrap();
@@ -44,6 +45,7 @@ fn observed(script: &str, unsynced: &[NodeId]) -> RaftFacts {
         let message = MessageName { from: Endpoint::Node(node), to: Endpoint::Node(1), n };
         let events = match rest {
             "boot" => vec![Event::Cause(Cause::Boot { node, survivors: Vec::new() })],
+            "trim" => vec![Event::Effect(Lever::note(node, &compact))],
             "wipe" => vec![Event::Cause(Cause::Disk { node, fault: DiskFault::Wiped })],
             "sync" => vec![
                 Event::Effect(Effect::Write { node, file: 1, offset: 0, len: 1, hash: 0 }),
@@ -527,5 +529,38 @@ fn wrong_members_are_the_librarys_bug_only_after_its_faulty_step() {
     ] {
         let script = format!("{committed} {first_change} {script}").replace("tap=a", "tap=hashicorp");
         assert_eq!(property_and_bug(&script), ("members-follow-log".into(), bug), "{script}");
+    }
+}
+
+#[test]
+fn a_lag_is_the_librarys_bug_only_if_the_log_cannot_continue_its_snapshot() {
+    // S1 has led term 2, and S2 replaces its entry 3.
+    let deposed =
+        "1 append index=2 term=2; 1 append index=3 term=2; 2 append index=3 term=3; 1 follower term=3 leader=2;";
+    for (script, is_recognised) in [
+        ("", false),
+        ("1 install index=3 term=3", true),
+        ("1 install index=3 term=3; 1 boot; 1 start tap=a term=3 index=3 log-term=2 snapshot=3", true),
+        ("1 install index=2 term=2", false),
+        ("1 install index=4 term=3", false),
+        ("1 install index=3 term=3; 1 install index=4 term=3", false),
+        // A repaired library removes the conflicting entries.
+        ("1 append index=4 term=2; 1 install index=3 term=3; 1 truncate from=4", false),
+        ("1 snapshot index=2 term=2; 1 trim", true),
+        ("1 snapshot index=2 term=2; 1 trim; 1 install index=1 term=2", true),
+        ("1 snapshot index=2 term=2", false),
+        ("1 trim; 1 snapshot index=2 term=2", false),
+        ("1 snapshot index=1 term=2; 1 trim", false),
+        ("1 snapshot index=2 term=2; 1 trim; 1 append index=3 term=3", false),
+        ("1 snapshot index=2 term=2; 1 trim; 3 append index=3 term=4", false),
+    ] {
+        let bug_of = |machine: NodeId, tap: &str| {
+            let facts = observed(&format!("{} {deposed} {script}", s1_leads()).replace("tap=a", tap), &[]);
+            let end = EventRef { event: 1_000, at: 1_000 };
+            facts.library_bug(&crate::Breach::new(crate::member_catches_up::NAME, end, String::new()).by(machine))
+        };
+        let expected = is_recognised.then_some(LibraryBug::EndlessSnapshots);
+        assert_eq!(bug_of(1, "tap=hashicorp"), expected, "{script}");
+        assert_eq!([bug_of(2, "tap=hashicorp"), bug_of(1, "tap=a")], [None, None], "{script}");
     }
 }

@@ -23,6 +23,7 @@ use crate::{Status, state_machine_safety, term_monotonic};
 use raftbox_event::{
     Decision, DiskEncounter, DiskFault, LINE_BYTES_MAX, MessageName, NAMES_FILE, SERVERS_MAX, SyncScope,
 };
+use raftbox_observe::host_line::UnsupportedCall;
 
 /// Returns the events of a step of a script. `sync_count` counts the syncs that its process has begun. Any other text
 /// is a printed line.
@@ -67,6 +68,7 @@ fn events<'a>(node: NodeId, step: &'a str, sync_count: &mut u64) -> Vec<Event<'a
         "cut" | "heal" => Cause::Link { from: Endpoint::Node(1), to: Endpoint::Node(2), up: step == "heal" },
         "send" => return vec![Event::Effect(Effect::Sent { message, operation: 0, bytes: &[] })],
         "arrive" => Cause::Deliver { message, copy: 0, keep: false, alterations: Vec::new() },
+        "lose" => Cause::Lose { message, keep: false },
         "failed read" => return note(DiskEncounter::FailedRead),
         "leads" => return events(node, "became leader at term 1", sync_count),
         "success" => {
@@ -258,6 +260,13 @@ fn a_restarted_server_may_exit_only_while_it_starts_or_near_a_fault() {
         ("leads; send; wait; exit", FAULT),
         ("leads; send; wait; arrive; exit", FAULT),
         ("leads; send; arrive; exit", "violated"),
+        // A lost packet is a fault only if its link stays bad, or if an election follows.
+        ("leads; wait; lose; lose; exit", "violated"),
+        ("leads; lose; wait; lose; exit", FAULT),
+        ("leads; lose; wait; send; arrive; lose; exit", "violated"),
+        ("leads; wait; lose; S2 became leader at term 2; exit", FAULT),
+        ("leads; wait; lose; became follower at term 1; steps down; wait; exit", FAULT),
+        ("leads; lose; wait; S2 became leader at term 2; exit", "violated"),
         ("leads; begin sync; wait; end sync; exit", FAULT),
         ("leads; sync; exit", "violated"),
         ("leads; cut; panic: no; exit", "violated"),
@@ -321,6 +330,29 @@ fn a_disk_error_stops_excusing_a_server_that_goes_on_without_a_sync() {
 }
 
 #[test]
+fn a_failure_just_after_a_missing_call_leaves_no_result_unless_a_process_has_done_without_it() {
+    let call = |name| HostLine::Unsupported(UnsupportedCall { name, test: None }).to_string();
+    let mount = call("mount");
+    check(
+        PROGRAMS,
+        &[
+            (&format!("{mount}; exit"), "unknown"),
+            (&format!("{mount}; panic: assignment to entry in nil map; trap"), "unknown"),
+            (&format!("{}; wait; {mount}; exit", call("prctl")), "unknown"),
+            (&format!("{mount}; wait"), "held"),
+            (&format!("{mount}; wait; exit"), "violated"),
+            (&format!("{mount}; wait; crash; boot; {mount}; exit"), "violated"),
+            (&format!("{mount}; S2 {mount}; exit; wait"), "violated"),
+            (&format!("{mount}; crash; boot; exit"), "violated"),
+            (&format!("S2 exit; {mount}; exit"), "violated"),
+        ],
+    );
+
+    let old_run = run(cluster(&[1, 2], ["", ""]).with_excuses_of_0_1_7(true), &format!("{mount}; exit"));
+    assert_eq!(result(&old_run, PROGRAMS), "violated");
+}
+
+#[test]
 fn a_run_of_an_old_release_keeps_its_excuses() {
     for (restarted, script, expected) in [
         (&[1][..], "leads; exit; boot", "exit of a server with `restart`"),
@@ -336,7 +368,7 @@ fn a_server_cannot_switch_the_rules_of_raft_off() {
     let start = |group, id, term| format!("@raft {group} {id} start term={term} index=0 log-term=0");
     let first = start("?1", 1, 2);
     let forced = "@raft ?1 1 start term=2 index=3 log-term=2 committed-change=true";
-    let two_groups = format!("{first}; {}; @raft ?1 1 leader term=2", start("?2", 1, 0));
+    let two_groups = |second_id| format!("{first}; {}; @raft ?1 1 leader term=2", start("?2", second_id, 0));
 
     // Each row has a script, the start of the reason for no result, and whether `rescue = true` allows the step.
     for (script, expected, can_be_allowed) in [
@@ -348,7 +380,10 @@ fn a_server_cannot_switch_the_rules_of_raft_off() {
         (format!("{first}; boot; {forced}"), "S1 restarts with members", true),
         (format!("{first}; {}", start("?2", 1, 0)), "S1 starts the node 1 again", true),
         (format!("S2 {first}; {first}; S2 @raft ?1 1 leader term=2"), "S1 starts the node 1, which runs on S2", false),
-        (two_groups, "", true),
+        (format!("S2 {first}; {first}"), "S1 starts the node 1, which runs on S2", false),
+        (format!("S2 {first}; S2 crash; {first}"), "", true),
+        (two_groups(1), "S1 starts a second node with the ID 1", true),
+        (two_groups(2), "", true),
     ] {
         let reason = |programs: Programs| {
             let rulings = run(programs.with_servers(Vec::new(), false), &script).rulings(None);

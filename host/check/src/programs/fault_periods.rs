@@ -10,8 +10,11 @@
 //! 2.1 s                             the period ends, if an election takes 0.6 s
 //! ```
 //!
-//! No event says that a link or a disk is slow. So a packet or a sync counts as a fault while it is overdue. A server
-//! that has exited is a fault for the others, but not for itself: one exit must not excuse the next.
+//! No event says that a disk is slow, so a sync counts as a fault while it is overdue. A server that has exited is a
+//! fault for the others, but not for itself: one exit must not excuse the next.
+//!
+//! A *miss* is a packet that is lost, late or altered. The network of `chaos` has some all the time, and TCP hides
+//! them. So misses are a fault only if they cost the cluster its leader, or if a link has nothing else for an election.
 
 use raftbox_event::{Effect, Endpoint, Event, Input, Lever, MessageName, Micros, NodeId, Operation, Work, is_server};
 use raftbox_observe::Observed;
@@ -42,6 +45,9 @@ pub(super) struct FaultPeriods {
     stalled: BTreeSet<(NodeId, Work)>,
     /// The time at which each packet in the network is due.
     packets: BTreeMap<MessageName, Micros>,
+    /// For each link whose last packet was a miss, the time of its first miss since a good packet.
+    missing_since: BTreeMap<(Endpoint, Endpoint), Micros>,
+    last_miss_at: Option<Micros>,
     /// The time until which each link transmits earlier packets.
     busy_until: BTreeMap<(Endpoint, Endpoint), Micros>,
     /// The time at which each pending sync is due.
@@ -59,25 +65,54 @@ impl FaultPeriods {
         Self { latencies, ..Self::default() }
     }
 
-    /// Processes the next event. `lacks_leader` says whether the cluster had lost its leader before it.
-    pub(super) fn observe(&mut self, observed: &Observed<'_>, lacks_leader: bool) {
+    /// Processes the next event. `lacks_leader` says whether the cluster had lost its leader before it, and
+    /// `election` is the time that one election may take.
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, lacks_leader: bool, election: Micros) {
         self.awaits_leader &= lacks_leader;
         if self.awaits_leader {
             self.last_fault_at = Some(observed.at);
+        } else if lacks_leader {
+            self.record_election(observed.at, election);
         }
 
         let is_fault = match observed.event {
             _ if observed.is_crash() => self.stop(observed.event.node().unwrap_or_default()),
-            Event::Cause(cause) => self.apply_input(observed.at, cause.input()),
+            Event::Cause(cause) => self.apply_input(observed.at, cause.input(), election),
             Event::Effect(effect) => {
                 self.apply_effect(observed.at, effect);
                 false
             }
         };
         if is_fault {
-            self.last_fault_at = Some(observed.at);
-            self.awaits_leader = true;
+            self.record_fault(observed.at);
         }
+    }
+
+    /// Records that the cluster has lost its leader, or elects another one. A recent miss can be the reason.
+    pub(super) fn record_election(&mut self, now: Micros, election: Micros) {
+        let has_overdue_packet = self.packets.values().any(|due| *due < now);
+        if has_overdue_packet || self.last_miss_at.is_some_and(|at| now - at <= election) {
+            self.record_fault(now);
+        }
+    }
+
+    fn record_fault(&mut self, now: Micros) {
+        self.last_fault_at = Some(now);
+        self.awaits_leader = true;
+    }
+
+    /// Processes the arrival or the loss of a packet. Returns whether its link has had only misses for an election.
+    fn end_packet(&mut self, now: Micros, message: MessageName, is_intact: bool, election: Micros) -> bool {
+        let link = (message.from, message.to);
+        let overdue_since = self.packets.remove(&message).filter(|due| *due < now);
+        if is_intact && overdue_since.is_none() {
+            self.missing_since.remove(&link);
+            return false;
+        }
+
+        self.last_miss_at = Some(now);
+        let missing_since = *self.missing_since.entry(link).or_insert(overdue_since.unwrap_or(now));
+        now - missing_since > election
     }
 
     /// Returns whether the machine is a server. The operator stops its own machine, which is no fault.
@@ -89,7 +124,7 @@ impl FaultPeriods {
     }
 
     /// Returns whether the input begins or ends a fault.
-    fn apply_input(&mut self, now: Micros, input: Input<'_>) -> bool {
+    fn apply_input(&mut self, now: Micros, input: Input<'_>, election: Micros) -> bool {
         match input {
             Input::Pause { node } | Input::Signal { node, .. } => self.stop(node),
             Input::Resume { node } => self.stopped.remove(&node),
@@ -107,12 +142,11 @@ impl FaultPeriods {
                 was_cut || !up
             }
             Input::Deliver { message, alterations, .. } => {
-                let was_overdue = self.packets.remove(&message).is_some_and(|due| due < now);
-                was_overdue || !alterations.is_empty()
+                self.end_packet(now, message, alterations.is_empty(), election)
             }
             Input::Lose { message, .. } => {
-                self.packets.remove(&message);
-                true
+                let is_intact = false;
+                self.end_packet(now, message, is_intact, election)
             }
             Input::Synced { node, sync, status, .. } => {
                 let was_overdue = self.syncs.remove(&(node, sync)).is_some_and(|due| due < now);
@@ -176,7 +210,8 @@ impl FaultPeriods {
             || !self.stalled.is_empty()
             || roster.is_busy
             || self.stopped.iter().copied().any(is_member)
-            || self.packets.values().chain(self.syncs.values()).any(|due| *due < now);
+            || self.syncs.values().any(|due| *due < now)
+            || self.packets.values().any(|due| now.saturating_sub(*due) > election);
         let misses_peer = self
             .exited
             .iter()

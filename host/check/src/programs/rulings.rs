@@ -72,6 +72,10 @@ impl Programs {
         for ruling in &mut rulings {
             self.unsupported_calls.withdraw_if_caused_by_sync(ruling);
         }
+        if !self.excuses.need_no_evidence {
+            let election = self.startup.election();
+            self.unsupported_calls.withdraw_if_caused_by_refusal(&mut rulings, self.last_event.at, election);
+        }
         self.machine_limits.withdraw_later_violations(&mut rulings);
         for ruling in &mut rulings {
             if let Status::Violated(breach) = &mut ruling.status {
@@ -124,6 +128,10 @@ impl Programs {
                 Some(format!("{rescue}, so most rules of Raft are off; change that, or set `tap = false` in [program]"))
             }
             _ if self.rescuers.contains(&rescue.machine) => None,
+            RescueKind::RepeatsIdInGroups(_) => Some(format!(
+                "{rescue}, so raftbox cannot tell its Raft groups apart, and most rules of Raft are off; \
+                 give each node its own ID, or accept that with `rescue = true` in [program]"
+            )),
             _ => Some(format!(
                 "{rescue}. This rescue can lose committed entries, and switches most rules of Raft off; \
                  if you intend it, set `rescue = true` in [program]"

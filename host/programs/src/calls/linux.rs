@@ -55,7 +55,7 @@ fn report_unknown_call(mut caller: Caller<'_>, name_ptr: u32, name_len: u32, num
         Ok(name) => name.to_owned(),
     };
     // The library returns the error to its caller by itself.
-    drop(process.kernel.console.refuse(&name, test.as_deref()));
+    drop(process.kernel.refuse_call(&name, test.as_deref()));
 }
 
 /// Defines the calls behind `fcntl`, `flock`, `statfs` and `chmod`.

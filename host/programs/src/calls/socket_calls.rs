@@ -251,7 +251,7 @@ impl Call<'_> {
         let Some(family) = [Family::Unix, Family::Ip4, Family::Ip6].into_iter().find(|known| *known as u32 == domain)
         else {
             if domain == AF_NETLINK {
-                drop(self.process.kernel.console.refuse("socket for netlink", None));
+                drop(self.process.kernel.refuse_call("socket for netlink", None));
             }
             let errno = if domain == AF_PACKET { Errno::NotPermitted } else { Errno::WrongFamily };
             return Err(errno.into());
@@ -569,7 +569,7 @@ fn socket_call(
     super::census::note_new_descriptor(&mut caller);
     if result == Err(Errno::NotSupported.into()) {
         let test = running_test(&caller);
-        drop(caller.data_mut().kernel.console.refuse(feature, test.as_deref()));
+        drop(caller.data_mut().kernel.refuse_call(feature, test.as_deref()));
     }
     to_value_or_errno(result, caller.data_mut())
 }

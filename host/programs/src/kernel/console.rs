@@ -74,7 +74,7 @@ impl Console {
     }
 
     /// Prints a warning at the first use of an unsupported call, with the `test` that makes it. Returns `ENOSYS`.
-    pub(crate) fn refuse(&mut self, name: &str, test: Option<&str>) -> SyscallResult {
+    pub(super) fn refuse(&mut self, name: &str, test: Option<&str>) -> SyscallResult {
         if self.unsupported.insert(name.to_owned()) {
             self.append_line(HostLine::Unsupported(UnsupportedCall { name, test }));
         }

@@ -110,6 +110,7 @@ impl Kernel {
 
         let Some(program) = program else {
             let reason = "only the test itself, and programs of its module that its sources name, can start";
+            self.note_limit_of_test(MachineLimit::OtherProgram);
             return self.refuse_start(path, reason);
         };
         let Executable { name, errors } = &self.executables.all[program];

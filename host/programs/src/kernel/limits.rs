@@ -48,6 +48,23 @@ impl Kernel {
         }
     }
 
+    /// Reports a limit that has made a call of a test fail. The error of that call says enough, so it prints nothing.
+    pub(super) fn note_limit_of_test(&mut self, limit: MachineLimit) {
+        if self.machine.is_none() && !self.quirks.fewer_limits && !self.limits.reached.contains(&limit) {
+            self.limits.reached.push(limit);
+        }
+    }
+
+    /// Fails a call that the machine lacks with `ENOSYS`. `test` is the test that makes it, if one is on the stack.
+    ///
+    /// Libraries probe for such calls while they start, and do without them. So only the call of a test is a limit.
+    pub(crate) fn refuse_call(&mut self, name: &str, test: Option<&str>) -> SyscallResult {
+        if test.is_some() {
+            self.note_limit_of_test(MachineLimit::SystemCall);
+        }
+        self.console.refuse(name, test)
+    }
+
     /// Reports a limit that the program cannot get past. Returns the ending of the program.
     pub(crate) fn stop_at_limit(&mut self, limit: MachineLimit) -> Ending {
         assert!(limit.ends_run(), "a cluster does not go on without this machine");
