@@ -202,7 +202,7 @@ rust_lints() { cargo clippy --locked --release --workspace --all-targets -- -D w
 
 # With the profile and the folder of the page, this reuses its macros. It locks that folder, so it must not run beside `page_tests`.
 page_lints() {
-  cargo clippy --locked --lib --no-default-features -p raftbox-abi -p raftbox-node -p raftbox-interpreter -p raftbox -p raftbox-web -p raftbox-web-engine \
+  cargo clippy --locked --lib --no-default-features -p raftbox-abi -p raftbox-node -p raftbox-interpreter -p raftbox-web -p raftbox-web-engine \
     -p raftbox-web-intro -p raftbox-web-analysis -p raftbox-web-worker --target wasm32-unknown-unknown --profile web --target-dir target/web -- -D warnings
 }
 
@@ -254,7 +254,7 @@ native_findings() { bash .ci/findings --native; }
 
 features() { bash .ci/features; }
 
-documentation() { RUSTDOCFLAGS="-D warnings" cargo doc --locked --release --workspace --no-deps --features raftbox/manual; }
+documentation() { RUSTDOCFLAGS="-D warnings" cargo doc --locked --release --workspace --no-deps; }
 
 # The quick part of .ci/suites.
 suites() { RAFTBOX=$results/raftbox SEEDS=1 sharing bash .ci/suites os/signal tempfile; }

@@ -4,9 +4,9 @@
 //! Run it with `cargo bench -p raftbox-benches --bench fork`. Divide a time by five to get the cost of one MiB.
 
 use criterion::{Criterion, criterion_group, criterion_main};
-use raftbox::event::trace::Keep;
-use raftbox::event::units::{Size, Span};
-use raftbox::sim::simulation::Simulation;
+use raftbox_event::trace::Keep;
+use raftbox_event::units::{Size, Span};
+use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::load;
 
 fn fork(criterion: &mut Criterion) {

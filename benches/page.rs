@@ -12,15 +12,15 @@ mod browser;
 #[path = "../tests/system/page/stage.rs"]
 mod stage;
 
-use raftbox::event::Micros;
-use raftbox::event::trace::{Keep, Trace};
-use raftbox::event::units::{Size, Span, Spans};
-use raftbox::explain::view::picture::Picture;
-use raftbox::scenario::Setting;
-use raftbox::scenario::plan::Header;
-use raftbox::tools::run_file::RunFile;
-use raftbox::tools::share_link::ShareLink;
+use raftbox_event::Micros;
+use raftbox_event::trace::{Keep, Trace};
+use raftbox_event::units::{Size, Span, Spans};
+use raftbox_explain::view::picture::Picture;
+use raftbox_scenario::Setting;
+use raftbox_scenario::compat::stored::Header;
 use raftbox_test_support::{header, load, recorded, run, wasmtime_with};
+use raftbox_tools::run_file::RunFile;
+use raftbox_tools::share_link::ShareLink;
 use serde_json::json;
 use stage::with_page;
 use std::rc::Rc;

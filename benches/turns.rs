@@ -6,13 +6,13 @@
 //! rates.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use raftbox::event::trace::Keep;
-use raftbox::event::units::{Size, Span};
-use raftbox::event::{Effect, Event};
-use raftbox::sim::engine::Engine;
-use raftbox::sim::simulation::Simulation;
-use raftbox::sim::world::turn::Turn;
 use raftbox_abi::client::Reply;
+use raftbox_event::trace::Keep;
+use raftbox_event::units::{Size, Span};
+use raftbox_event::{Effect, Event};
+use raftbox_sim::engine::Engine;
+use raftbox_sim::simulation::Simulation;
+use raftbox_sim::world::turn::Turn;
 use raftbox_test_support::load;
 use std::rc::Rc;
 
@@ -32,7 +32,7 @@ fn run<E: Engine<Turn>>(engine: Rc<E>, keep: Keep) -> Counts {
     let header = load(Span(3_000_000), Size(ARENA));
     let mut simulation = Simulation::new(engine, &header, keep).expect("the engine works");
     let mut acknowledged = 0;
-    let mut count_replies = |observed: &raftbox::check::Observed<'_>| {
+    let mut count_replies = |observed: &raftbox_check::Observed<'_>| {
         if let Event::Effect(Effect::Received { body, .. }) = observed.event {
             acknowledged += u64::from(matches!(Reply::decode(body), Some(Reply::Ok(_))));
         }

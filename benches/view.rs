@@ -4,11 +4,11 @@
 //! longer run of `chaos` shows how the costs grow. The page does the same work in a browser, a few times slower.
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
-use raftbox::event::trace::{Keep, Trace};
-use raftbox::event::units::Span;
-use raftbox::explain::view::Recording;
-use raftbox::explain::view::diagram::Window;
-use raftbox::scenario::plan::Header;
+use raftbox_event::trace::{Keep, Trace};
+use raftbox_event::units::Span;
+use raftbox_explain::view::Recording;
+use raftbox_explain::view::diagram::Window;
+use raftbox_scenario::compat::stored::Header;
 use raftbox_test_support::{native, run};
 use std::hint::black_box;
 

@@ -1,5 +1,7 @@
 //! The `raftbox` command line. It parses the arguments, runs a subcommand, and returns an exit code.
 //!
+//! This module is public only for the binary and for raftbox's own tests. It can change in any release.
+//!
 //! Tests call [`main_with`] in their own process. It writes styled text, so a caller whose writer is not a terminal
 //! must remove the styles. The binary uses `anstream` for this, which also respects `NO_COLOR`.
 //!
@@ -44,8 +46,7 @@ mod work;
 
 pub use crate::environment::Environment;
 pub use interrupts::{Signal, interrupt, signal};
-#[doc(hidden)]
-pub use {crate::environment::Environment as Surroundings, crate::site::page_data};
+pub use crate::site::page_data;
 
 use arguments::command_line::{Cli, Command};
 use arguments::{cargo, collisions, go, tool_flags};
@@ -57,7 +58,6 @@ use std::ffi::OsString;
 use std::io::{self, Write};
 
 /// Returns the definition of each command, from which a test generates the pages in docs/reference/commands.
-#[doc(hidden)]
 #[must_use]
 pub fn definitions() -> Vec<clap::Command> {
     // The flags of these two commands are parsed later, apart from those of Go and cargo.
@@ -72,7 +72,6 @@ pub fn definitions() -> Vec<clap::Command> {
 /// Parses a command line without running it, for a test of the manual. The first word is the name of the command.
 ///
 /// Returns the words that the command would pass to Go or cargo, or else the message of the parser.
-#[doc(hidden)]
 pub fn parse_only(words: &[String]) -> Result<Vec<String>, String> {
     fn tool_words<T: clap::Parser>(words: &[String]) -> Result<Vec<String>, String> {
         let parsed = tool_flags::parse::<T>(words, &mut io::sink()).map_err(|error| error.to_string())?;

@@ -13,14 +13,12 @@
 //! seeds on all cores, and returns a [`Summary`]. An [`Error`] means that there is no result.
 //!
 //! ```
-//! # #[cfg(feature = "run")] {
 //! let cluster = raftbox::Cluster::built_in("lossy")?.nodes(3).run_for("1s");
 //! cluster.search(0..4).check();
 //!
 //! let outcome = cluster.run(7)?;
 //! assert!(outcome.is_well());
 //! assert_eq!(outcome.digest, cluster.run(7)?.digest);
-//! # }
 //! # Ok::<(), raftbox::Error>(())
 //! ```
 //!
@@ -44,71 +42,43 @@
 //! |---|---|
 //! | `run` | [`Cluster`] and [`Test`] |
 //! | `cli` (default) | the same, and the command |
-//! | `native` (default) | Raft nodes as native code, for debuggers: see [`Campaign`](tools::campaign::Campaign) |
-//! | none | only the modules below, without an engine. They build for `wasm32-unknown-unknown` |
-//!
-//! # The modules are kept for compatibility
-//!
-//! [`Cluster`] and [`Test`], with the types that they return, are the interface of this crate. Only they get new
-//! features. The modules [`scenario`], [`sim`], [`event`], [`observe`], [`check`], [`explain`] and [`tools`] export the
-//! layers of the simulator as earlier releases did. Code that uses them keeps compiling, but they get no new names.
+//! | `native` (default) | Raft nodes as native code, for debuggers: see the module `campaign` |
 
+#![cfg(feature = "run")]
 // Some parts of `Cluster` and `Test` serve only the command.
 #![cfg_attr(
     not(feature = "cli"),
     allow(dead_code, unreachable_pub, unused_imports, reason = "the command uses these items")
 )]
 
-#[cfg(feature = "run")]
 mod admissions;
 mod api;
-#[cfg(feature = "run")]
 mod assets;
 #[cfg(feature = "cli")]
 mod checked_lesson;
-#[cfg(feature = "run")]
 mod cluster;
-#[cfg(feature = "run")]
-#[cfg(feature = "cli")]
 mod compat;
-#[cfg(feature = "run")]
 mod compilers;
 #[cfg(feature = "cli")]
 mod debug;
-#[cfg(feature = "run")]
 mod environment;
-#[cfg(feature = "run")]
 mod gitignore;
 #[cfg(feature = "cli")]
 mod init;
-#[cfg(feature = "run")]
 mod inputs;
-#[cfg(feature = "run")]
 mod kept;
-#[cfg(feature = "run")]
 mod pack;
-#[cfg(feature = "run")]
 mod paths;
-#[cfg(feature = "run")]
 mod private_files;
-#[cfg(feature = "run")]
 mod progress;
-#[cfg(feature = "run")]
 mod scheduling;
-#[cfg(feature = "run")]
 mod site;
-#[cfg(feature = "run")]
 mod subject;
-#[cfg(feature = "run")]
 mod test;
-#[cfg(feature = "run")]
 mod test_binary;
-#[cfg(feature = "run")]
 mod tool;
 
-#[cfg(feature = "run")]
 pub use api::{cluster::Cluster, test::Test};
-#[cfg(not(target_family = "wasm"))]
 #[doc(inline)]
 pub use {
     raftbox_scenario::compat::released::failures::Broken as Failure,
@@ -117,28 +87,21 @@ pub use {
     raftbox_tools::search::{Search, Summary},
 };
 
-pub use api::{check, event, explain, observe, scenario, sim, tools};
-
 #[cfg(feature = "cli")]
 pub mod cli;
 
-#[cfg(all(doc, feature = "manual"))]
-pub mod manual;
+/// Runs a Raft node in Rust as native code, in which debuggers and backtraces work as usual.
+#[cfg(feature = "native")]
+pub mod campaign {
+    pub use crate::api::campaign::Campaign;
+}
 
-// The paths of release 0.1.0.
-#[cfg(feature = "wasmtime")]
-#[doc(hidden)]
-pub use tools::campaign;
-#[cfg(not(target_family = "wasm"))]
-#[doc(hidden)]
-pub use tools::{hunt, shrink};
-#[doc(hidden)]
-pub use {
-    check::history::{self, linearizability},
-    event::{clock, trace, units},
-    explain::{timeline, view},
-    observe::{links as cuts, nodes, unsynced},
-    scenario::{expectation, fact, lesson, plan, release},
-    sim::{draw, engine, gate, scheduler as agenda, simulation, world},
-    tools::{branch, run_file as runfile, share_link as link},
-};
+/// The engine of a [`Campaign`](campaign::Campaign).
+#[cfg(feature = "native")]
+pub mod engine {
+    /// Calls a node directly, without WebAssembly.
+    pub mod native {
+        #[doc(inline)]
+        pub use raftbox_sim::engine::native::Native;
+    }
+}

@@ -1,12 +1,12 @@
 //! Tests that a panic of the *host*, raftbox's own code around a simulated program, is reported as a bug in raftbox. It
 //! must never count as a result of the user's code.
 
-use raftbox::sim::engine::native::Native;
-use raftbox::sim::engine::{Call, Engine, Node as _};
-use raftbox::sim::world::injector::Injector;
-use raftbox::sim::world::turn::Turn;
 use raftbox::{Error, Search, Summary};
 use raftbox_programs::{Compiler, Monitor, Program, Schedule, Settings};
+use raftbox_sim::engine::native::Native;
+use raftbox_sim::engine::{Call, Engine, Node as _};
+use raftbox_sim::world::injector::Injector;
+use raftbox_sim::world::turn::Turn;
 use raftbox_test_support::wasi::module;
 use raftbox_tools::hunt::Outcome;
 use raftbox_tools::search::Searchable;
@@ -86,9 +86,9 @@ fn the_command_ends_at_once() {
 
 #[test]
 fn a_panic_in_an_import_is_no_trap_of_a_native_guest() {
-    let scenario = raftbox::scenario::Scenario::default();
-    let plan = raftbox::scenario::plan::Plan { scenario, seed: 0, interventions: Vec::new() };
-    let setup = raftbox::scenario::plan::Header::new(plan, String::new()).setup();
+    let scenario = raftbox_scenario::compat::stored::Scenario::default();
+    let plan = raftbox_scenario::compat::stored::Plan { scenario, seed: 0, interventions: Vec::new() };
+    let setup = raftbox_scenario::compat::stored::Header::new(plan, String::new()).setup();
     let ((_, boots), engine) = (&setup.nodes[0], Native::<raftbox_node::Node>::new());
     // A turn is one call into a node. This one was never set up, so the host panics when the node reads its disk.
     let turn = Box::new(Turn::new(Injector::default()));

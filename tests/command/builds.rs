@@ -4,18 +4,17 @@
 //! `@` stands for the test's temporary folder. The exit code is 0 for a pass, 1 for a failure, 2 for wrong input, and 3
 //! if there is no result.
 
-use raftbox::event::trace::{Keep, difference};
-use raftbox::event::units::Span;
-use raftbox::scenario::Scenario;
-use raftbox::scenario::plan::{Header, Plan, sha256};
-use raftbox::sim::simulation::Simulation;
-use raftbox::tools::campaign::Campaign;
-use raftbox::tools::share_link::{Broken, ShareLink};
+use raftbox_event::trace::{Keep, difference};
+use raftbox_event::units::Span;
 use raftbox_guest_bytes::BYTES;
+use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
+use raftbox_scenario::plan::sha256;
+use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::command::command;
 use raftbox_test_support::folder::Folder;
 use raftbox_test_support::hostile::edited;
 use raftbox_test_support::wasmtime_by;
+use raftbox_tools::share_link::{Broken, ShareLink};
 use std::fs;
 
 /// The built-in node with another hash: a custom section at its end has a name and no content.
@@ -85,8 +84,6 @@ fn members_are_replaced_only_if_the_old_build_declares_that_too() {
     for (old, is_declared) in [(rebuilt(), true), (undeclared(), false)] {
         let (text, code) = builds(&old).command("hunt deep --seeds 0..16 --old @old.wasm --format json");
         assert_eq!((code, text.contains(r#""disks wiped":"#)), (0, is_declared), "{text}");
-        let report = Campaign::wasm(BYTES).old(&old).scenario("deep").seeds(0..16).run().unwrap();
-        assert_eq!(report.tally.befell.get("disks wiped").is_some_and(|count| *count > 0), is_declared);
     }
 }
 
@@ -161,11 +158,9 @@ fn a_saved_moment_has_the_builds_of_that_time() {
 }
 
 #[test]
-fn a_campaign_has_two_builds() {
-    let campaign = Campaign::wasm(BYTES).old(&cannot_read_the_disk()).scenario("rolling-upgrade").seeds(0..1);
-    let message = campaign.message(&campaign.run().unwrap()).unwrap();
-    assert!(message.contains("(old.wasm) trapped in boot 3"), "{message}");
-    Campaign::wasm(BYTES).old(&rebuilt()).scenario("calm").run_for("2s").seeds(0..1).check();
+fn a_trap_names_the_build_of_its_node() {
+    let (text, code) = builds(&cannot_read_the_disk()).command("hunt rolling-upgrade --seeds 0..1 --old @old.wasm");
+    assert!(code == 1 && text.contains("old.wasm) trapped in boot 3"), "{text}");
 }
 
 #[test]

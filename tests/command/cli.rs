@@ -29,10 +29,10 @@
 
 use goldenscript::{Command, Context, Runner};
 use raftbox::cli::Environment;
-use raftbox::event::trace::{Keep, Trace};
-use raftbox::event::{Encoder, Event};
-use raftbox::tools::run_file::RunFile;
+use raftbox_event::trace::{Keep, Trace};
+use raftbox_event::{Encoder, Event};
 use raftbox_test_support::command::{environment, streams};
+use raftbox_tools::run_file::RunFile;
 use std::error::Error;
 use std::fmt::Write as _;
 use std::fs;

@@ -11,16 +11,16 @@
 //! In a command line and its output, `@` stands for the test's temporary folder. The exit code is 0 for a pass, 1 for a
 //! failure, 2 for wrong input, and 3 if there is no result.
 
-use raftbox::check::programs::Failure;
-use raftbox::event::trace::{Keep, causes};
-use raftbox::event::{Effect, Event};
-use raftbox::explain::view::Recording;
-use raftbox::explain::view::picture::Picture;
-use raftbox::scenario::Scenario;
-use raftbox::scenario::plan::{Header, Plan};
-use raftbox::sim::engine::programs::{Kind, Programs};
-use raftbox::sim::simulation::{Simulation, replay};
+use raftbox_check::programs::Failure;
+use raftbox_event::trace::{Keep, causes};
+use raftbox_event::{Effect, Event};
+use raftbox_explain::view::Recording;
+use raftbox_explain::view::picture::Picture;
+use raftbox_programs::engine::{Kind, Programs};
 use raftbox_programs::{Program, Settings};
+use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
+use raftbox_sim::compat::plans::replay;
+use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::command::command;
 use raftbox_test_support::folder::Folder;
 use raftbox_test_support::wasi::{module, module_with, with_file};

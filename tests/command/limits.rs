@@ -2,13 +2,12 @@
 //!
 //! The exit code is 0 for a pass, 1 for a failure, and 3 for no result.
 
-use raftbox::event::trace::Keep;
-use raftbox::scenario::Scenario;
-use raftbox::scenario::plan::{Header, Plan};
-use raftbox::sim::engine::programs::{Kind, Programs};
 use raftbox_check::Ruling;
+use raftbox_event::trace::Keep;
 use raftbox_programs::compat::Version;
+use raftbox_programs::engine::{Kind, Programs};
 use raftbox_programs::{Program, Settings};
+use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
 use raftbox_test_support::finished;
 use raftbox_test_support::folder::Folder;
 use raftbox_test_support::wasi::{module, module_with, with_file};

@@ -1,11 +1,10 @@
 //! Fuzzes the system calls of the simulated machine. A generated WebAssembly program makes random calls with odd or
 //! wrong arguments. Each may fail with an error code, but none may trap or break an invariant of the machine.
 
-use raftbox::event::trace::Keep;
-use raftbox::scenario::Scenario;
-use raftbox::scenario::plan::{Header, Plan};
-use raftbox::sim::engine::programs::{Kind, Programs};
+use raftbox_event::trace::Keep;
+use raftbox_programs::engine::{Kind, Programs};
 use raftbox_programs::{Compiler, Ending, Program, Schedule, Settings};
+use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
 use raftbox_test_support::{finished, seed_count};
 use std::fmt::Write as _;
 use std::rc::Rc;

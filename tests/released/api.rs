@@ -1,8 +1,7 @@
 //! Every documented item of `raftbox` and `raftbox-abi`, with the types that it was released with.
 //!
-//! The compiler is the test: [`released!`] turns each line into code that compiles only while the line is true. A line
-//! that a release has published never changes. `tests/rules/exports.rs` fails if a documented name or method has no
-//! line.
+//! The compiler is the test: [`released!`] turns each line into code that compiles only while the line is true. A change
+//! of a line breaks users' programs, and needs an upgrade step in the changelog.
 //!
 //! The lines read like Rust, but generic parameters stand in square brackets.
 //!
@@ -31,15 +30,7 @@
 mod macros;
 
 mod abi;
-mod check;
-mod event;
-mod explain;
-mod observe;
 mod root;
-mod scenario;
-mod sim;
-mod tools;
-mod view;
 
 use std::fmt::Debug;
 

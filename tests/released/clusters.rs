@@ -10,9 +10,9 @@
 
 use super::KEPT;
 use super::command::raftbox;
-use raftbox::event::{Effect, Event};
-use raftbox::tools::run_file::{PackedGuest, RunFile};
+use raftbox_event::{Effect, Event};
 use raftbox_programs::corrections::Version;
+use raftbox_tools::run_file::{PackedGuest, RunFile};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;

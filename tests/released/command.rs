@@ -5,18 +5,18 @@
 //! is a text that encodes the scenario and the seed of a run.
 
 use super::{KEPT, Release};
-use raftbox::cli::{Surroundings, main_with};
-use raftbox::link::Written;
-use raftbox::scenario::Scenario;
+use raftbox::cli::{Environment, main_with};
 use raftbox_scenario::compat::schedule_flag::without_schedule;
+use raftbox_scenario::compat::stored::Scenario;
 use raftbox_test_support::json::fields;
 use raftbox_test_support::manual::toml_blocks;
+use raftbox_tools::share_link::Written;
 use std::fs;
 use std::io::{self, Write};
 
 /// Runs the command with this standard output. Returns its standard error and its exit code.
 fn run(args: &[&str], out: &mut dyn Write) -> (String, u8) {
-    let surroundings = Surroundings { cache: raftbox_test_support::cache(), ..Surroundings::default() };
+    let surroundings = Environment { cache: raftbox_test_support::cache(), ..Environment::default() };
     let mut err = anstream::StripStream::new(Vec::new());
     let code = main_with(["raftbox"].iter().chain(args), &surroundings, out, &mut err);
     (String::from_utf8(err.into_inner()).unwrap(), code)

@@ -11,9 +11,8 @@
 use super::command::raftbox;
 use super::{KEPT, Release};
 use goldenscript::{Command, Context, Runner};
-use raftbox::scenario::Scenario;
-use raftbox::scenario::plan::Plan;
-use raftbox::tools::share_link::{ShareLink, Written};
+use raftbox_scenario::compat::stored::{Plan, Scenario};
+use raftbox_tools::share_link::{ShareLink, Written};
 use std::error::Error;
 
 struct Accounts(&'static Release);

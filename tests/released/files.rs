@@ -10,15 +10,16 @@
 
 use super::command::{keys, raftbox};
 use super::{KEPT, Release};
-use raftbox::engine::wasmtime::{Compiled, Options, Wasmtime};
-use raftbox::hunt::ledger::Before;
-use raftbox::link::{Link, Written};
-use raftbox::plan::{Header, Plan, sha256};
-use raftbox::runfile::{Body, RunFile};
-use raftbox::scenario::{Scenario, Setting};
-use raftbox::simulation::Simulation;
-use raftbox::trace::Keep;
-use raftbox::world::turn::Turn;
+use raftbox_event::trace::Keep;
+use raftbox_scenario::Setting;
+use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
+use raftbox_scenario::plan::sha256;
+use raftbox_sim::engine::wasmtime::{Compiled, Options, Wasmtime};
+use raftbox_sim::simulation::Simulation;
+use raftbox_sim::world::turn::Turn;
+use raftbox_tools::hunt::ledger::Before;
+use raftbox_tools::run_file::{Body, RunFile};
+use raftbox_tools::share_link::{Link, Written};
 use std::fs;
 use std::rc::Rc;
 
@@ -48,7 +49,7 @@ fn run_files_of_each_kind_replay_to_their_digests() {
 
 /// An engine that runs a guest on every node.
 fn engine(guest: &[u8], arena: u64) -> Rc<Wasmtime<Turn>> {
-    let admitted = raftbox::gate::admit(guest, Some(arena)).unwrap();
+    let admitted = raftbox_gate::admit(guest, Some(arena)).unwrap();
     let options = Options { cache: raftbox_test_support::cache(), ..Options::default() };
     Rc::new(Wasmtime::new(&Compiled::new(vec![admitted], &options).unwrap()).unwrap())
 }
@@ -84,7 +85,7 @@ step = [{ at = "50ms", do = "elect", node = "S1" }, { at = "1s", do = "transfer"
 fn a_run_of_an_own_guest_is_made_again_without_its_events() {
     for (release, text) in KEPT.iter().zip(DIFFERENT) {
         // An appended custom section gives the node of that release another hash, so it stands for a user's own guest.
-        let (_, node) = raftbox::release::guest(release.kept().guest).unwrap();
+        let (_, node) = raftbox_scenario::compat::kept_releases::guest(release.kept().guest).unwrap();
         let own = [&node[..], &[0, 5, 4, b'n', b'o', b't', b'e']].concat();
         let scenario = Scenario::read("different", text, None).unwrap();
         let engine = engine(&own, scenario.arena.0);
@@ -195,7 +196,7 @@ fn built_in_scenarios_of_0_1_7_run_as_they_did() {
 
 fn built_in_scenarios_run_as_they_did(release: &Release) {
     // They have most steps and faults. One engine runs them all, which is faster than a command for each.
-    let (_, node) = raftbox::release::guest(release.kept().guest).unwrap();
+    let (_, node) = raftbox_scenario::compat::kept_releases::guest(release.kept().guest).unwrap();
     let engine = engine(&node, Scenario::default().arena.0);
     let all = links(release, "scenarios.txt");
     for (digest, link) in &all {

@@ -4,8 +4,7 @@
 //! | file | promise |
 //! |---|---|
 //! | `api` | each documented item has its types and traits, each enum its variants, and each struct its fields |
-//! | `items` | the paths of earlier releases lead to their items |
-//! | `program` | a program as README, rustdoc and docs/reference/guests.md show it |
+//! | `program` | a guest in Rust, which runs as native code |
 //! | `files` | run files, links, ledgers and lessons |
 //! | `clusters` | saved runs of programs |
 //! | `saved_again` | `replay --out` saves each run in the current format |
@@ -14,7 +13,7 @@
 //! | `command` | flags, exit codes, scenario keys, and the fields of JSON and JUnit |
 //! | `reports` | the JSON that a release printed, and its ledgers and packs of programs |
 //!
-//! Each release has a folder here with what it wrote, and its [`Release`] below. Promises are only ever added.
+//! Each release has a folder here with what it wrote, and its [`Release`] below.
 //!
 //! A *run file* is a saved run, and a *link* is its scenario and seed as text. A *ledger* has the result of each seed
 //! of a search, and a *pack* has built programs. The *digest* is the hash of a run, and an *account* explains its
@@ -25,13 +24,13 @@ mod clusters;
 mod command;
 mod failures;
 mod files;
-mod items;
 mod kept;
 mod program;
 mod reports;
 mod saved_again;
 
-use raftbox::scenario::release::{self, RELEASES};
+use raftbox_scenario as release;
+use raftbox_scenario::compat::kept_releases::RELEASES;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -86,14 +85,14 @@ impl Release {
     }
 
     /// Returns the library's own record of this release, which has its scenarios and its Raft nodes.
-    pub(crate) fn kept(&self) -> &'static release::Release {
+    pub(crate) fn kept(&self) -> &'static release::compat::kept_releases::Release {
         RELEASES.iter().find(|release| release.version == self.version).unwrap()
     }
 
     /// Returns whether `out` treats this release correctly. It must say "recorded by" the release if the built-in Raft
     /// node has changed since then, and must not say so otherwise.
     pub(crate) fn is_named_in(&self, out: &str) -> bool {
-        let is_current = raftbox::plan::sha256(raftbox_guest_bytes::BYTES) == self.kept().guest;
+        let is_current = raftbox_scenario::plan::sha256(raftbox_guest_bytes::BYTES) == self.kept().guest;
         out.contains(&format!("recorded by raftbox {}", self.version)) != is_current
     }
 }

@@ -4,8 +4,8 @@
 //! `raftbox_abi::boundary` lists the imports and exports. The tests compare their names with the traits of both sides,
 //! with the functions that wasmtime and the browser link, and with the compiled built-in guest.
 
-use raftbox::sim::gate;
 use raftbox_abi::boundary::{EXPORTS, IMPORTS, OPTIONAL_EXPORTS};
+use raftbox_gate as gate;
 use raftbox_guest_bytes::BYTES;
 
 /// The names of the methods of a trait, in the order in which the source has them.

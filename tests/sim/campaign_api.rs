@@ -2,30 +2,37 @@
 //! reported with all that reproduces it, and the node's own assertions are checked.
 
 use crate::hooked::{HookedEngine, Hooks};
-use raftbox::scenario::Setting;
-use raftbox::sim::engine::native::Native;
-use raftbox::tools::campaign::{Campaign, Report};
+use raftbox::campaign::Campaign;
+use raftbox::engine::native::Native;
 use raftbox_abi::note::PropertyKind;
 use raftbox_abi::{Imports, property};
-use raftbox_guest_bytes::BYTES;
 use raftbox_node::Node;
+use raftbox_test_support::header;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::rc::Rc;
 
-#[test]
-fn a_guest_in_rust_needs_no_wasm() {
-    Campaign::<Native<Node>>::native().scenario("lossy").nodes(3).run_for("5s").seeds(0..4).check();
+/// Returns the text of a scenario with three nodes and no faults.
+fn calm(duration: &str) -> String {
+    format!("profile = 'calm'\nnodes = 3\nfor = '{duration}'")
+}
+
+/// Returns the message with which `check` panics.
+fn panic_message(search: raftbox::Search<'_>) -> String {
+    let panic = catch_unwind(AssertUnwindSafe(|| search.check())).expect_err("the search fails");
+    panic.downcast_ref::<String>().expect("the message is a text").clone()
 }
 
 #[test]
-fn what_breaks_is_told_with_the_seed_and_how_to_see_it_again() {
-    // Without `check_quorum`, a leader that cannot hear the others leads for ever, because nodes do not vote while they
-    // hear from a leader. Seed 7 has that situation.
-    let campaign = Campaign::wasm(BYTES).set("check_quorum", Setting::Switch(false)).seeds(6..10);
-    let report = campaign.run().unwrap();
-    let message = campaign.message(&report).unwrap();
-    assert!(message.starts_with("1 of 4 seeds of chaos failed:\n  seed 7: liveness by event "), "{message}");
+fn a_guest_in_rust_needs_no_wasm() {
+    Campaign::<Native<Node>>::native().scenario("lossy").search(0..2).check();
+}
+
+#[test]
+fn a_failure_is_reported_with_its_seed_and_the_way_to_repeat_it() {
+    let campaign = Campaign::<HookedEngine<Buggy>>::native().scenario_text(&calm("2s"));
+    let message = panic_message(campaign.search(7..8));
+    assert!(message.contains("failed:\n  seed 7: guest-trap by event "), "{message}");
     assert!(message.ends_with("to reproduce it: RAFTBOX_SEED=7 and the same test, with --nocapture"), "{message}");
-    let story = campaign.story(7).unwrap();
-    assert!(story.contains("leads term") && story.contains("liveness: Violated"), "{story}");
 }
 
 /// Adds assertions of its own to the built-in node. The number counts the alarms (timer wake-ups) since the boot.
@@ -56,28 +63,27 @@ impl Hooks for Claims {
     }
 }
 
-fn claims(duration: &str) -> (Report, Option<String>) {
-    let campaign = Campaign::<HookedEngine<Claims>>::native().scenario("calm").nodes(3).run_for(duration).seeds(0..2);
-    let report = campaign.run().unwrap();
-    let message = campaign.message(&report);
-    (report, message)
+fn claims(duration: &str) -> Campaign<HookedEngine<Claims>> {
+    Campaign::native().scenario_text(&calm(duration))
 }
 
 #[test]
 fn what_a_guest_says_of_itself_is_counted_and_what_never_was_is_told() {
-    let (report, message) = claims("10s");
-    assert!(report.broken.is_empty(), "{:?}", report.broken);
+    let campaign = claims("10s");
+    let summary = campaign.search(0..2).run().unwrap();
+    assert!(summary.failed.is_empty(), "{summary}");
     // Returns how often the node reported an assertion, and how often it was true.
-    let counts = |kind: &str, name: &str| report.tally.properties[&(kind.to_owned(), name.to_owned())];
+    let counts = |kind: &str, name: &str| summary.tally.properties[&(kind.to_owned(), name.to_owned())];
     assert!(counts("sometimes", "an alarm rings at an odd time")[1] > 0);
     assert!(counts("always", "a datagram is short")[0] > 100);
-    assert_eq!(message.unwrap(), "the guest's property \"a million alarms\" (reachable) was never reached in 2 seeds");
+    let message = panic_message(campaign.search(0..2));
+    assert_eq!(message, "the guest's property \"a million alarms\" (reachable) was never reached in 2 seeds");
 }
 
 #[test]
 fn what_a_guest_says_cannot_be_is_a_violation() {
-    let (report, _) = claims("60s");
-    let (_, broken) = report.broken.first().expect("a leader has a thousand alarms in a minute");
+    let summary = claims("60s").search(0..2).run().unwrap();
+    let broken = summary.failed.values().next().expect("a leader has a thousand alarms in a minute");
     assert_eq!(broken[0].property, "own-properties");
     assert!(broken[0].what.contains("reached \"a thousand alarms\""), "{}", broken[0].what);
 }
@@ -100,16 +106,18 @@ impl Hooks for Buggy {
 
 #[test]
 fn a_panic_of_a_native_guest_has_its_message_file_and_line() {
-    let campaign = Campaign::<HookedEngine<Buggy>>::native().scenario("calm").nodes(3).run_for("2s").seeds(0..1);
-    let report = campaign.run().unwrap();
-    let (_, broken) = &report.broken[0];
+    let campaign = Campaign::<HookedEngine<Buggy>>::native().scenario_text(&calm("2s"));
+    let summary = campaign.search(0..1).run().unwrap();
+    let broken = &summary.failed[&0];
     assert_eq!(broken[0].property, "guest-trap");
     let line = include_str!("campaign_api.rs").lines().position(|line| line.contains("\"too few\"")).unwrap() + 1;
     let panic = format!(
         "panicked at tests/sim/campaign_api.rs:{line}:9: assertion `left == right` failed: too few; left: 1; right: 2"
     );
     assert!(broken[0].what.ends_with(&format!(" trapped in boot 1: {panic}")), "{}", broken[0].what);
-    let story = campaign.story(0).unwrap();
+
+    let header = header("calm", 0, |scenario| scenario.nodes = 3);
+    let story = raftbox_tools::hunt::story(Rc::new(HookedEngine::<Buggy>::new()), &header.load()).unwrap();
     assert!(story.contains(&format!(": {panic}\n")), "{story}");
     assert!(story.contains(" logs info: one less\\u{1b}[2J<b>\n"), "{story}");
 }

@@ -45,14 +45,13 @@
 
 use crate::golden::{BoxError, ids, key, number, position, span};
 use goldenscript::{ArgumentConsumer, Command, Context, Runner};
-use raftbox::check::{Checkers, Expected, Observed, Verdict};
-use raftbox::event::{Alteration, Cause, Decision, DiskFault, Effect, Endpoint, Event, MessageName};
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
 use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_abi::note::{Body, EntryKind, ReadMode, Role};
 use raftbox_abi::{Note, chain, figure2, hash};
 use raftbox_check::duties::Duties;
-use raftbox_check::{Breach, BreachKind, Ruling, Timing};
+use raftbox_check::{Breach, BreachKind, Checkers, Expected, Observed, Ruling, Timing, Verdict};
+use raftbox_event::{Alteration, Cause, Decision, DiskFault, Effect, Endpoint, Event, MessageName};
 use raftbox_scenario::judgement::CauseKey;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;

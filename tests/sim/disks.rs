@@ -5,17 +5,17 @@
 //! same `Fate`: how many of those writes were saved, torn and lost. Further tests cover swapped, restored and slow
 //! disks.
 
-use raftbox::check::Verdict;
-use raftbox::event::trace::Keep;
-use raftbox::event::units::{Span, Spans};
-use raftbox::event::{Cause, Event, NodeId};
-use raftbox::explain::timeline::Timeline;
-use raftbox::explain::view::Recording;
-use raftbox::observe::unsynced::{Fate, Unsynced, follow};
-use raftbox::scenario::Recurring;
-use raftbox::scenario::plan::Header;
-use raftbox::scenario::step::{Act, Damage, Step, Target, When};
-use raftbox::sim::simulation::Simulation;
+use raftbox_check::Verdict;
+use raftbox_event::trace::Keep;
+use raftbox_event::units::{Span, Spans};
+use raftbox_event::{Cause, Event, NodeId};
+use raftbox_explain::timeline::Timeline;
+use raftbox_explain::view::Recording;
+use raftbox_observe::unsynced::{Fate, Unsynced, follow};
+use raftbox_scenario::Recurring;
+use raftbox_scenario::compat::stored::{Act, Header, Step};
+use raftbox_scenario::step::{Damage, Target, When};
+use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::{finished, header, header_of, native, on_all_cores, recorded};
 
 /// Returns the scenario `chaos` with every disk fault, including those that Raft does not survive. Times are in
@@ -76,8 +76,8 @@ fn compare(header: &Header) -> Seen {
                         Cause::Boot { node, survivors } => {
                             boots = Some((*node, disks[*node as usize - 1].fate(survivors)));
                         }
-                        Cause::Disk { fault: raftbox::event::DiskFault::Swapped { .. }, .. } => seen.swaps += 1,
-                        Cause::Disk { fault: raftbox::event::DiskFault::Restored { .. }, .. } => seen.restores += 1,
+                        Cause::Disk { fault: raftbox_event::DiskFault::Swapped { .. }, .. } => seen.swaps += 1,
+                        Cause::Disk { fault: raftbox_event::DiskFault::Restored { .. }, .. } => seen.restores += 1,
                         Cause::Synced { status, .. } if *status != 0 => seen.failed += 1,
                         _ => {}
                     }
@@ -206,7 +206,7 @@ fn syncs(text: &str, node: NodeId) -> [u64; 2] {
     let (mut asked, mut took) = (std::collections::BTreeMap::new(), Vec::new());
     while simulation
         .step(|observed| match observed.event {
-            Event::Effect(raftbox::event::Effect::Sync { node: of, sync, .. }) if *of == node => {
+            Event::Effect(raftbox_event::Effect::Sync { node: of, sync, .. }) if *of == node => {
                 asked.insert(*sync, observed.at);
             }
             Event::Cause(Cause::Synced { node: of, sync, .. })

@@ -7,16 +7,16 @@
 //!
 //! A *turn* is one call into a guest. `metered` gives each turn a *budget* of loops, calls and stack.
 
-use raftbox::check::Verdict;
-use raftbox::event::trace::Keep;
-use raftbox::event::{Cause, Effect, Event};
-use raftbox::sim::engine::wasmtime::{Compiled, Options, Wasmtime};
-use raftbox::sim::engine::{Call, Ended, Engine as _, Node as _};
-use raftbox::sim::gate;
-use raftbox::sim::simulation::{Record, Simulation};
-use raftbox::sim::world::injector::Injector;
-use raftbox::sim::world::turn::{NodeContext, Turn};
+use raftbox_check::Verdict;
+use raftbox_event::trace::Keep;
+use raftbox_event::{Cause, Effect, Event};
+use raftbox_gate as gate;
 use raftbox_guest_bytes::BYTES;
+use raftbox_sim::engine::wasmtime::{Compiled, Options, Wasmtime};
+use raftbox_sim::engine::{Call, Ended, Engine as _, Node as _};
+use raftbox_sim::simulation::{Record, Simulation};
+use raftbox_sim::world::injector::Injector;
+use raftbox_sim::world::turn::{NodeContext, Turn};
 use raftbox_test_support::hostile::{
     BOOT, HALT, HALTS, IMPORT, MISBEHAVING, MORE, UNABLE_TO_START, WAKE, alone, edited, guest,
 };

@@ -7,16 +7,16 @@
 //! Names such as "tour" are built-in scenarios, in `host/scenarios`. The times and the nodes in the tests come from
 //! those.
 
-use raftbox::event::Micros;
-use raftbox::explain::view::Recording;
-use raftbox::explain::view::entry::NOOP;
-use raftbox::explain::view::film::beat::What;
-use raftbox::explain::view::film::script::{Told, Weight};
-use raftbox::explain::view::film::{Film, Speed};
-use raftbox::explain::view::message::Shape;
-use raftbox::explain::view::picture::{Member, Node, Picture};
-use raftbox::observe::nodes::State;
-use raftbox::sim::draw::{Concern, Draw};
+use raftbox_event::Micros;
+use raftbox_event::draw::{Concern, Draw};
+use raftbox_explain::view::Recording;
+use raftbox_explain::view::entry::NOOP;
+use raftbox_explain::view::film::line::{FilmLine as Told, Weight};
+use raftbox_explain::view::film::{Film, Speed};
+use raftbox_explain::view::message::Shape;
+use raftbox_explain::view::milestone::What;
+use raftbox_explain::view::picture::{Member, Node, Picture};
+use raftbox_observe::nodes::State;
 use raftbox_test_support::{header, header_of, recorded};
 
 /// Returns the film at the lowest level of detail, which shows only the main events.

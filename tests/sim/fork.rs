@@ -1,12 +1,12 @@
 //! Tests that a run can be saved, restored and forked at any moment, and then continues exactly as the original does.
 
-use raftbox::event::trace::{Keep, difference};
-use raftbox::event::units::Span;
-use raftbox::sim::simulation::Simulation;
+use raftbox_event::trace::{Keep, difference};
+use raftbox_event::units::Span;
+use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::{header, native, run, wasmtime};
 
 /// Returns a built-in scenario with this seed, shortened to 3 s, with faults from 0.3 s to 2.8 s.
-fn short(name: &str, seed: u64) -> raftbox::scenario::plan::Header {
+fn short(name: &str, seed: u64) -> raftbox_scenario::compat::stored::Header {
     header(name, seed, |scenario| {
         scenario.duration = Span(3_000_000);
         scenario.faults.from = Span(300_000);
@@ -65,8 +65,8 @@ fn neither_a_fork_nor_an_inspection_changes_a_run() {
     let before: Vec<_> = (1..=5).map(|node| world.inspect(node)).collect();
     assert!(before.iter().all(Option::is_some));
     // The fork crashes and boots a node; the origin does not notice.
-    fork.apply(1_500_000, &raftbox::event::Cause::Crash { node: 1 }).unwrap();
-    fork.apply(1_600_000, &raftbox::event::Cause::Boot { node: 1, survivors: Vec::new() }).unwrap();
+    fork.apply(1_500_000, &raftbox_event::Cause::Crash { node: 1 }).unwrap();
+    fork.apply(1_600_000, &raftbox_event::Cause::Boot { node: 1, survivors: Vec::new() }).unwrap();
     assert_ne!(fork.inspect(1), before[0]);
     let after: Vec<_> = (1..=5).map(|node| simulation.world().inspect(node)).collect();
     assert_eq!(after, before);

@@ -11,7 +11,7 @@
 //! Each folder of golden files has a [`Runner`] that defines its commands, such as the one in `view.rs`.
 
 use goldenscript::{ArgumentConsumer, Command, Runner};
-use raftbox::event::units::Span;
+use raftbox_event::units::Span;
 use raftbox_test_support::{golden_files_in, on_all_cores};
 use std::error::Error;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -4,9 +4,9 @@
 //! A *place* is the position of an invocation or a response in the order of a history. The *culprit* is the operation
 //! that the checker blames if a history is not linearizable.
 
-use raftbox::check::history::linearizability::{Options, Verdict, check};
-use raftbox::check::history::{Answer, Call, History, Operation, edn};
-use raftbox::event::trace::Keep;
+use raftbox_check::history::linearizability::{Options, Verdict, check};
+use raftbox_check::history::{Answer, Call, History, Operation, edn};
+use raftbox_event::trace::Keep;
 use raftbox_test_support::{header, run, wasmtime};
 
 #[test]

@@ -2,9 +2,9 @@
 //!
 //! A test implements [`Hooks`], and simulates a cluster with [`HookedEngine`].
 
-use raftbox::sim::engine::native::Native;
 use raftbox_abi::{Boot, Guest, Imports};
 use raftbox_node::Node;
+use raftbox_sim::engine::native::Native;
 
 /// The added code, and its state.
 pub(crate) trait Hooks: Clone + 'static {

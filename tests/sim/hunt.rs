@@ -6,20 +6,23 @@
 //! the faults that were planned (`drawn`) and those that took effect (`befell`).
 
 use crate::hooked::{HookedEngine, Hooks};
-use raftbox::check::{Checkers, Observed, Verdict};
-use raftbox::event::Cause;
-use raftbox::event::trace::{Keep, causes, difference};
-use raftbox::event::units::Span;
-use raftbox::scenario::plan::Header;
-use raftbox::scenario::step::{Act, Step, Target, When};
-use raftbox::sim::engine::Engine;
+use raftbox_check::{Checkers, Observed, Verdict};
+use raftbox_event::Cause;
+use raftbox_event::trace::{Keep, causes, difference};
+use raftbox_event::units::Span;
+use raftbox_scenario::compat::stored::{Act, Header, Step};
+use raftbox_scenario::step::{Target, When};
+use raftbox_sim::engine::Engine;
 
-use raftbox::sim::simulation::{Simulation, replay};
-use raftbox::sim::world::turn::Turn;
-use raftbox::tools::hunt::tally::Tally;
-use raftbox::tools::hunt::{Difference, Hunt, Outcome, judge, judge_and_observe, twice};
 use raftbox_abi::Imports;
+use raftbox_sim::compat::plans::replay;
+use raftbox_sim::simulation::Simulation;
+use raftbox_sim::world::turn::Turn;
 use raftbox_test_support::{header, header_of, run, wasmtime};
+use raftbox_tools::compat::failures::Outcome;
+use raftbox_tools::compat::plans::{judge, judge_and_observe, twice};
+use raftbox_tools::hunt::tally::Tally;
+use raftbox_tools::hunt::{Difference, Hunt};
 use std::marker::PhantomData;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

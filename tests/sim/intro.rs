@@ -5,11 +5,11 @@
 //! `ask` (sends the write) or `go` (lets time continue). Each chapter asks a question, and its *answer* is the name of
 //! the outcome that the cluster has shown. The last argument of `Tale::new` is whether the reader has typed the word.
 
-use raftbox::event::units::Size;
-use raftbox::sim::draw::{Concern, Draw};
-use raftbox::sim::engine::wasmtime::Wasmtime;
-use raftbox::sim::world::turn::Turn;
+use raftbox_event::draw::{Concern, Draw};
+use raftbox_event::units::Size;
 use raftbox_mutants::{all, build, here};
+use raftbox_sim::engine::wasmtime::Wasmtime;
+use raftbox_sim::world::turn::Turn;
 use raftbox_test_support::wasmtime_by;
 use raftbox_web_intro::cluster::ARENA;
 use raftbox_web_intro::picture::Picture;

@@ -2,11 +2,11 @@
 //! pending, relies on their order and on the writes that they cover, and keeps resetting its timer. Meanwhile it is
 //! paused and crashed.
 
-use raftbox::event::trace::Keep;
-use raftbox::event::{Cause, Event};
+use raftbox_event::trace::Keep;
+use raftbox_event::{Cause, Event};
 
-use raftbox::sim::engine::native::Native;
 use raftbox_abi::{Boot, Guest, Imports};
+use raftbox_sim::engine::native::Native;
 use raftbox_test_support::{header_of, run};
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -97,7 +97,7 @@ fn syncs(seed: u64, sync: &str) -> [usize; 2] {
     assert_eq!(trapped, Some(false), "seed {seed}: {trap:?}");
     let count = |is: fn(&Event<'_>) -> bool| record.trace.iter().filter(|(_, event)| is(event)).count();
     [
-        count(|event| matches!(event, Event::Effect(raftbox::event::Effect::Sync { .. }))),
+        count(|event| matches!(event, Event::Effect(raftbox_event::Effect::Sync { .. }))),
         count(|event| matches!(event, Event::Cause(Cause::Synced { .. }))),
     ]
 }

@@ -18,16 +18,17 @@
 
 use crate::golden::{keys, words};
 use goldenscript::{Command, Context};
-use raftbox::check::Verdict;
-use raftbox::event::trace::{Keep, causes};
-use raftbox::explain::event_lines::Text;
-use raftbox::explain::timeline::{Timeline, seconds};
-use raftbox::scenario::Scenario;
-use raftbox::scenario::expectation::Expectation;
-use raftbox::scenario::plan::{Header, Plan, sha256};
-use raftbox::sim::engine::{Engine as _, Node as _};
-use raftbox::sim::simulation::{Simulation, replay};
+use raftbox_check::Verdict;
+use raftbox_event::trace::{Keep, causes};
+use raftbox_explain::event_lines::Text;
+use raftbox_explain::timeline::{Timeline, seconds};
 use raftbox_guest_bytes::BYTES;
+use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
+use raftbox_scenario::expectation::Expectation;
+use raftbox_scenario::plan::sha256;
+use raftbox_sim::compat::plans::replay;
+use raftbox_sim::engine::{Engine as _, Node as _};
+use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::wasmtime_with;
 use std::error::Error;
 use std::fmt::Write as _;
@@ -132,7 +133,7 @@ impl Runner {
         let mut simulation = Simulation::new(Rc::clone(&engine), &header, Keep::Causes)?;
         self.lines.clear();
         let lines = &mut self.lines;
-        let mut see = |observed: &raftbox::check::Observed<'_>| {
+        let mut see = |observed: &raftbox_check::Observed<'_>| {
             lines.push(text.line(observed).to_string());
             story.observe(observed);
         };

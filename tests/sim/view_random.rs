@@ -4,20 +4,20 @@
 //! direction, and that view must agree with the simulator and with the nodes' own reports. A *lane* is the node or
 //! client to which an event belongs.
 
-use raftbox::check::Observed;
-use raftbox::event::trace::{Keep, Trace};
-use raftbox::event::units::Span;
-use raftbox::event::{Cause, Effect, Endpoint, Event, Micros};
-use raftbox::explain::timeline::Timeline;
-use raftbox::explain::view::client::Outcome;
-use raftbox::explain::view::diagram::Window;
-use raftbox::explain::view::{Recording, View, lane};
-use raftbox::scenario::plan::Header;
-use raftbox::sim::simulation::Simulation;
-use raftbox::tools::run_file::RunFile;
 use raftbox_abi::Note;
 use raftbox_abi::note::Body;
+use raftbox_check::Observed;
+use raftbox_event::trace::{Keep, Trace};
+use raftbox_event::units::Span;
+use raftbox_event::{Cause, Effect, Endpoint, Event, Micros};
+use raftbox_explain::timeline::Timeline;
+use raftbox_explain::view::client::Outcome;
+use raftbox_explain::view::diagram::Window;
+use raftbox_explain::view::{Recording, View, lane};
+use raftbox_scenario::compat::stored::Header;
+use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::{finished, header, native};
+use raftbox_tools::run_file::RunFile;
 use std::collections::BTreeSet;
 
 /// Returns the inputs of a run of the built-in scenario `chaos`, with a length of 6 s. Spans are in microseconds.
@@ -166,7 +166,7 @@ fn values_are_proven_on_every_node_and_agree() {
         let (recording, _) = record(&header);
         let last = recording.last();
         let values = |view: &View| -> Vec<_> {
-            let of = |node: &raftbox::explain::view::node::Node| {
+            let of = |node: &raftbox_explain::view::node::Node| {
                 let values: Vec<_> =
                     node.machine.values().unwrap().map(|(key, value)| (key.to_vec(), value.to_vec())).collect();
                 (node.noted.applied, values)
@@ -318,6 +318,6 @@ fn two_runs_part_where_their_events_do() {
     let header = chaos(1);
     let (one, trace) = record(&header);
     let (other, other_trace) = record(&chaos(2));
-    let parts = raftbox::event::trace::difference(trace.iter(), other_trace.iter()).unwrap().event;
+    let parts = raftbox_event::trace::difference(trace.iter(), other_trace.iter()).unwrap().event;
     assert_eq!((one.parts_from(&other), other.parts_from(&one)), (Some(parts), Some(parts)));
 }

@@ -4,21 +4,21 @@
 //! the sentences `text` and `more`. This test parses those sentences, and compares them with the state in the same
 //! frame. It counts the voters itself, from the configurations that the nodes have reported (`noted`).
 
-use raftbox::event::units::Span;
-use raftbox::event::{Cause, DiskFault, Endpoint, Event, Micros, NodeId};
-use raftbox::explain::view::film::script::{Told, Weight};
-use raftbox::explain::view::film::subject::Subject;
-use raftbox::explain::view::film::{Film, Speed};
-use raftbox::explain::view::node::Members;
-use raftbox::explain::view::picture::{Node, Picture};
-use raftbox::explain::view::{Recording, View};
-use raftbox::observe::nodes::State;
-use raftbox::scenario::Scenario;
-use raftbox::scenario::lesson::challenge::{CHALLENGES, Challenge};
-use raftbox::scenario::lesson::{LESSONS, Lesson};
-use raftbox::scenario::step::{Act, Name, Step, Target, When};
-use raftbox::sim::draw::{Concern, Draw};
 use raftbox_abi::note::Role;
+use raftbox_event::draw::{Concern, Draw};
+use raftbox_event::units::Span;
+use raftbox_event::{Cause, DiskFault, Endpoint, Event, Micros, NodeId};
+use raftbox_explain::view::film::followed_write::FollowedWrite as Subject;
+use raftbox_explain::view::film::line::{FilmLine as Told, Weight};
+use raftbox_explain::view::film::{Film, Speed};
+use raftbox_explain::view::node::Members;
+use raftbox_explain::view::picture::{Node, Picture};
+use raftbox_explain::view::{Recording, View};
+use raftbox_observe::nodes::State;
+use raftbox_scenario::compat::lesson::{LESSONS, Lesson};
+use raftbox_scenario::compat::stored::{Act, Scenario, Step};
+use raftbox_scenario::step::{Name, Target, When};
+use raftbox_scenario::teaching::challenge::{CHALLENGES, Challenge};
 use raftbox_test_support::situations::{Ready, guests};
 use raftbox_test_support::{header, on_all_cores, recorded, recorded_by};
 use std::collections::BTreeSet;

@@ -5,8 +5,8 @@
 //! moves. `raftbox lesson --check` judges such links. A *clash* is the evidence of a success: two things in the run
 //! that cannot both be true.
 
-use raftbox::event::trace::Keep;
-use raftbox::explain::view::Recording;
+use raftbox_event::trace::Keep;
+use raftbox_explain::view::Recording;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::compat::kept_releases::RELEASES;
 use raftbox_scenario::plan::{Header, Plan, sha256};

@@ -8,11 +8,11 @@
 //!   lesson. `goal.by` has the faults that solve either.
 //! - A *guest* is a build of a Raft node, here often one with a planted bug.
 
-use raftbox::explain::view::board::Board;
-use raftbox::scenario::lesson::challenge::{CHALLENGES, Challenge};
-use raftbox::scenario::lesson::{LESSONS, Lesson, LessonFile};
-use raftbox::scenario::step::Step;
-use raftbox::scenario::{Scenario, parted};
+use raftbox_explain::compat::board::Board;
+use raftbox_scenario::compat::lesson::{LESSONS, Lesson, LessonFile};
+use raftbox_scenario::compat::stored::{Scenario, Step};
+use raftbox_scenario::parted;
+use raftbox_scenario::teaching::challenge::{CHALLENGES, Challenge};
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::situations::{Ready, guests, told};
 use raftbox_test_support::{header, recorded};

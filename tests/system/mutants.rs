@@ -3,11 +3,11 @@
 //! Each mutant must fail a seed that is known to expose it, and such a run must shrink to a few steps, which the
 //! correct node passes. Each line of the failure's *account*, its explanation in a few events, must be true of the run.
 
-use raftbox::event::units::Span;
-use raftbox::explain::failure::FailureAccount;
-use raftbox::scenario::Scenario;
 use raftbox_check::Breach;
+use raftbox_event::units::Span;
+use raftbox_explain::failure::FailureAccount;
 use raftbox_observe::EventRef;
+use raftbox_scenario::compat::stored::Scenario;
 use raftbox_test_support::scoreboard::{Broken, assert_each};
 use raftbox_test_support::situations::{Ready, guests};
 use raftbox_tools::harm;

@@ -41,13 +41,13 @@ mod workshop;
 mod worlds;
 
 use eyes::{axe, prefer, with_axe};
-use raftbox::event::trace::{Digest, Keep, Trace};
-use raftbox::scenario::plan::{Header, Plan};
-use raftbox::scenario::step::{Act, Step, When};
-use raftbox::tools::run_file::RunFile;
-use raftbox::tools::share_link::ShareLink;
+use raftbox_event::trace::{Digest, Keep, Trace};
+use raftbox_scenario::compat::stored::{Act, Header, Plan, Step};
+use raftbox_scenario::step::When;
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::{header, run};
+use raftbox_tools::run_file::RunFile;
+use raftbox_tools::share_link::ShareLink;
 use serde_json::{Value, json};
 use stage::{Page, given, short, with_browser, with_page};
 use std::fs;

@@ -1,7 +1,7 @@
 //! The promises of `tests/released` for Go programs. `tokio.rs` checks the JSON of Rust tests.
 
 use crate::tools::{command_in, folder_with, needs_go, output, raftbox, write_files};
-use raftbox::scenario::release::RELEASES;
+use raftbox_scenario::compat::kept_releases::RELEASES;
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::json::{assert_replayed, lost_fields};
 use raftbox_test_support::saved_again::assert_saved_whole;

@@ -288,8 +288,8 @@ fn unpacked(bytes: &[u8]) -> Vec<Vec<u8>> {
 
 /// Returns the data that each connection has sent in each direction.
 fn streams(run: &RunFile) -> impl Iterator<Item = Vec<u8>> {
-    use raftbox::event::datagram::Packet;
-    use raftbox::event::{Effect, Event};
+    use raftbox_event::datagram::Packet;
+    use raftbox_event::{Effect, Event};
 
     let mut streams: BTreeMap<_, Vec<u8>> = BTreeMap::new();
     for (_, event) in run.events() {

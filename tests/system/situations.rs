@@ -1,7 +1,7 @@
 //! The variants of situations that need a patched node. `tests/sim/situations.rs` runs the others.
 
-use raftbox::scenario::Scenario;
-use raftbox::scenario::expectation::Expectation;
+use raftbox_scenario::compat::stored::Scenario;
+use raftbox_scenario::expectation::Expectation;
 use raftbox_test_support::situations::{Ready, SEEDS, assert_met, guests, told};
 
 #[test]

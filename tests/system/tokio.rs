@@ -167,7 +167,7 @@ fn stuck_threads_are_named_with_their_lines() {
 fn reports_have_the_fields_of_each_release() {
     let (said, _) = raftbox(&["cargo", "test", "--test", "bugs", "reader", "--seeds", "0..80", "--format", "json"]);
     let json: String = said.lines().filter(|line| line.starts_with('{')).collect();
-    for release in &raftbox::scenario::release::RELEASES[2..] {
+    for release in &raftbox_scenario::compat::kept_releases::RELEASES[2..] {
         let released = format!("{}/cargo-test.json", release.version);
         assert_eq!(raftbox_test_support::json::lost_fields(&released, &json), [], "{said}");
     }

@@ -39,7 +39,6 @@ fn name_and_claim(property: &str) -> Option<&'static (&'static str, &'static str
 }
 
 /// Returns the name of a built-in property as a `&'static str`; `None` if there is no such property.
-#[doc(hidden)]
 #[must_use]
 pub fn known(property: &str) -> Option<&'static str> {
     name_and_claim(property).map(|(name, _)| *name)

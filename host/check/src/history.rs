@@ -25,13 +25,11 @@
 //! | `scope` | the parts of a history that are judged, and those that are left out |
 
 mod collections;
-#[doc(hidden)]
 pub mod contrast;
 pub mod edn;
 pub(crate) mod entry;
 pub(crate) mod first_values;
 pub(crate) mod form;
-#[doc(hidden)]
 pub mod judgement;
 pub mod linearizability;
 mod log_lines;
@@ -41,7 +39,6 @@ mod porcupine;
 #[cfg(test)]
 mod reader_tests;
 pub mod recorder;
-#[doc(hidden)]
 pub mod scope;
 pub(crate) mod stale;
 mod times;
@@ -115,7 +112,6 @@ pub enum Answer {
 }
 
 /// The key of a register without a name.
-#[doc(hidden)]
 pub const REGISTER: &[u8] = b"register";
 
 /// The most characters of a value that messages show in full.

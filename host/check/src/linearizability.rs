@@ -43,14 +43,12 @@ pub struct Contradiction {
 
 impl Contradiction {
     /// Returns the event of the request whose answer no order explains.
-    #[doc(hidden)]
     #[must_use]
     pub fn culprit_request(&self) -> EventNumber {
         EventNumber::new(self.culprit)
     }
 
     /// Returns the events of the requests that contradict that answer together.
-    #[doc(hidden)]
     pub fn conflicting_requests(&self) -> impl Iterator<Item = EventNumber> {
         self.conflict.iter().copied().map(EventNumber::new)
     }
@@ -69,7 +67,6 @@ impl Contradiction {
 
 impl Recorder {
     /// Explains why the answers so far are not linearizable; `None` if they are.
-    #[doc(hidden)]
     #[must_use]
     pub fn contradiction(&self) -> Option<Contradiction> {
         let history = self.history();

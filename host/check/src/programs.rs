@@ -71,13 +71,11 @@ mod tap_tests;
 mod tests;
 
 pub use crate::compat::programs::{Failure, Judged};
-#[doc(hidden)]
 pub use exits::KILLED;
 pub(crate) use exits::describe_failure;
 pub use expected_exits::{ExitRules, ExpectedExit};
 pub use fault_periods::Latencies;
 pub use history::{JudgedHistory, entry_in, is_entry};
-#[doc(hidden)]
 pub use left_out::UnjudgedPart;
 pub use majority::describe_non_voters;
 pub use members::OperatorSettings;
@@ -132,7 +130,6 @@ pub const ELECTION_SAFETY: &str = election_safety::NAME;
 /// The property that a server leads after the faults have ended.
 pub const LIVENESS: &str = crate::liveness::NAME;
 /// The property that each replica gets all entries.
-#[doc(hidden)]
 pub const MEMBER_CATCHES_UP: &str = crate::member_catches_up::NAME;
 /// The history that the clients print is well formed, so that raftbox can check it.
 ///
@@ -142,13 +139,11 @@ pub const HISTORY: &str = "history";
 /// succeeded, the run has no result instead of a failure.
 ///
 /// - Servers need: a client, and an `[operator]`
-#[doc(hidden)]
 pub const CHANGE_COMPLETES: &str = "change-completes";
 /// After the faults, all members list the same voters and learners: those that the cluster has confirmed to the
 /// operator.
 ///
 /// - Servers need: a client, and `list` in `[operator]`
-#[doc(hidden)]
 pub const MEMBERS_AGREE: &str = "members-agree";
 /// raftbox can parse each value, such as a term, in a line that matches a log rule. If it cannot, the run has no
 /// result, but does not fail.
@@ -159,12 +154,10 @@ pub const LOG_RULES: &str = "log-rules";
 /// stop a program at such a limit, or anything fails after one, the run has no result.
 ///
 /// - Servers need: nothing
-#[doc(hidden)]
 pub const MACHINE_LIMITS: &str = "machine-limits";
 /// When a run ends, no server has more memory, tasks, descriptors or disk space than `[limits]` allows.
 ///
 /// - Servers need: a table `[limits]`
-#[doc(hidden)]
 pub const RESOURCE_LIMITS: &str = "resource-limits";
 
 /// The properties that only programs have, each with its claim.
@@ -236,7 +229,6 @@ impl Programs {
     }
 
     /// Sets the programs that start late, or again after an exit.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_starts(self, starts: Starts) -> Self {
         Self { exits: Exits::new(starts), ..self }
@@ -244,7 +236,6 @@ impl Programs {
 
     /// Sets the log rules for the progress of replicas. During the faults, a connected majority must answer within
     /// `time_limit`, if that is given.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_replicas(self, progress: Progress, time_limit: Option<Micros>) -> Self {
         let majority = time_limit.map(|time_limit| Majority::new(time_limit, self.groups.server_groups.clone()));
@@ -252,7 +243,6 @@ impl Programs {
     }
 
     /// Describes the servers for the judge of their facts. [`Servers`] explains the arguments.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_servers(self, unsynced: Vec<NodeId>, are_mixed: bool) -> Self {
         let servers = Servers { groups: self.groups.server_groups.clone(), unsynced, are_mixed };
@@ -260,21 +250,18 @@ impl Programs {
     }
 
     /// Lets the facts decide which servers vote, and whether they catch up.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_raft_nodes(self, raft_nodes: RaftNodes) -> Self {
         Self { raft_nodes, ..self }
     }
 
     /// Describes the clients.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_clients(self, clients: Clients) -> Self {
         Self { clients, ..self }
     }
 
     /// Describes the operator.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_operator(mut self, operating: OperatorSettings) -> Self {
         self.members.operating = operating;
@@ -282,7 +269,6 @@ impl Programs {
     }
 
     /// Allows stale reads if `pause` is given. It is a time in the pause before the final reads.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_stale_reads(mut self, pause: Option<Micros>) -> Self {
         self.history.final_reads_after = pause;
@@ -290,14 +276,12 @@ impl Programs {
     }
 
     /// Whether the servers have refused each default request of the built-in client to delete.
-    #[doc(hidden)]
     #[must_use]
     pub fn refuses_deletes(&self) -> bool {
         self.reached.can_delete == Some(false)
     }
 
     /// Sets, for each listed resource, the largest amount that a server may have when the run ends.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_limits(mut self, limits: Vec<(Resource, u64)>) -> Self {
         self.resources.limits = limits;
@@ -305,7 +289,6 @@ impl Programs {
     }
 
     /// Returns the *census* of each server that has reported one: the resources that it holds when the run ends.
-    #[doc(hidden)]
     pub fn censuses(&self) -> impl Iterator<Item = (NodeId, &Census)> {
         self.censuses.iter().map(|(node, census)| (*node, census))
     }
@@ -319,7 +302,6 @@ impl Programs {
     }
 
     /// Switches the excuses on or off.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_excuses(mut self, are_on: bool) -> Self {
         self.excuses.are_off = !are_on;
@@ -328,7 +310,6 @@ impl Programs {
 
     /// Describes the exits that need no excuse, and the times by which raftbox recognises the end of a fault. Call it
     /// after [`with_starts`](Self::with_starts).
-    #[doc(hidden)]
     #[must_use]
     pub fn with_exits(mut self, rules: ExitRules, election: Option<Micros>, latencies: Latencies) -> Self {
         self.exits.rules = rules;
@@ -338,14 +319,12 @@ impl Programs {
     }
 
     /// Sets the servers that may perform a *rescue*, which replaces the state of a node against the rules of Raft.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_rescuers(self, rescuers: Vec<NodeId>) -> Self {
         Self { rescuers, ..self }
     }
 
     /// Selects the wide excuses of release 0.1.7, for a run that it has saved.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_excuses_of_0_1_7(mut self, are_on: bool) -> Self {
         self.excuses.need_no_evidence = are_on;
@@ -593,7 +572,6 @@ impl Programs {
     }
 
     /// Whether a limit of the simulated machine has stopped a program, so that the run must end.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_ended_by_limit(&self) -> bool {
         self.machine_limits.have_ended_run()
@@ -627,47 +605,40 @@ impl Programs {
     }
 
     /// The lines of the printed history, and the time of each.
-    #[doc(hidden)]
     #[must_use]
     pub fn history(&self) -> (String, Vec<Micros>) {
         (self.history.text(), self.history.times())
     }
 
     /// The locations in the code of the loops that raftbox has paused, because they never wait.
-    #[doc(hidden)]
     pub fn paused_loops(&self) -> impl Iterator<Item = &str> {
         self.paused_loops.iter().map(String::as_str)
     }
 
     /// The paths of the hidden or ignored files that programs have looked for, and that raftbox has withheld.
-    #[doc(hidden)]
     pub fn withheld_files(&self) -> impl Iterator<Item = &str> {
         self.withheld_files.iter().map(String::as_str)
     }
 
     /// The servers that have applied nothing in a Raft group of their peers, each with that group.
-    #[doc(hidden)]
     #[must_use]
     pub fn absent_replicas(&self) -> Vec<(NodeId, &str)> {
         self.replicas.progress.absent_from_groups().into_iter().collect()
     }
 
     /// Whether any log has named a role, and whether one has named its term.
-    #[doc(hidden)]
     #[must_use]
     pub fn knows_roles_and_terms(&self) -> [bool; 2] {
         [self.leaders.has_roles, self.leaders.has_terms]
     }
 
     /// Whether a fact has given the commit index of a server.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_commit_facts(&self) -> bool {
         self.reached.has_commit_facts
     }
 
     /// The reports of the programs' own assertions.
-    #[doc(hidden)]
     #[must_use]
     pub fn assertions(&self) -> &Counts {
         &self.assertions.counts
@@ -675,7 +646,6 @@ impl Programs {
 
     /// Counts the things that a search of seeds should reach, such as changes of leader.
     /// A count of 0 is listed only if this cluster could reach it.
-    #[doc(hidden)]
     #[must_use]
     pub fn reached(&self) -> BTreeMap<String, u64> {
         self.reached.counts(self.leaders.has_roles)
@@ -687,7 +657,6 @@ impl Programs {
     }
 
     /// Each log rule with its key, and whether a line has matched it. Of equal rules, only the first one matches.
-    #[doc(hidden)]
     pub fn rule_matches(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
         self.leaders.logs.rule_usage().chain(self.replicas.progress.rule_usage())
     }

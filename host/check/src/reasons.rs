@@ -64,7 +64,6 @@ pub(crate) const UNKNOWN_TEST: &str = "panic";
 const TEST_INDENT: &str = "    ";
 
 /// Whether a function of Go belongs to a logger.
-#[doc(hidden)]
 #[must_use]
 pub fn is_logger(function: &str) -> bool {
     starts_with_any(function, &LOGGERS)
@@ -193,7 +192,6 @@ pub fn last_line(output: &str) -> Option<String> {
 }
 
 /// Returns a line if it has the error that ends a program, as `main` of Rust and Go's command-line libraries print it.
-#[doc(hidden)]
 #[must_use]
 pub fn returned_error(line: &str) -> Option<String> {
     const START: &str = "Error: ";

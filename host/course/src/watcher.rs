@@ -148,7 +148,6 @@ impl Watcher {
     }
 
     /// Takes output of a process, which can be the report of a panic.
-    #[doc(hidden)]
     pub fn note_output(&mut self, process: u32, bytes: &[u8]) {
         self.panic.add(process, bytes);
     }

@@ -30,7 +30,6 @@ pub enum CrashPoint {
 
 impl CrashPoint {
     /// Whether it is this effect, the `n`-th of a turn, from 0.
-    #[doc(hidden)]
     pub fn is(self, n: u32, effect: &Effect<'_>) -> bool {
         match (self, effect) {
             (Self::Nth(nth), _) => nth == n,
@@ -103,7 +102,6 @@ impl fmt::Display for CrashPoint {
 
 impl CrashPoint {
     /// The words for a sentence.
-    #[doc(hidden)]
     pub fn in_words(self) -> String {
         match (self, NAMES.iter().find(|(.., point)| *point == self)) {
             (Self::Send(Some(node)), _) => format!("a message to S{node}"),

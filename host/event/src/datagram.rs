@@ -15,7 +15,6 @@ pub mod content;
 use wire::{ACK, END, HEADER, PROBE, PROTOCOL as TCP, RESET, SYN, UDP};
 
 /// The numbers in the headers of datagrams.
-#[doc(hidden)]
 pub mod wire {
     /// The number of TCP among the protocols of IP.
     pub const PROTOCOL: u8 = 6;
@@ -96,7 +95,6 @@ impl<'a> Packet<'a> {
     }
 
     /// Returns its purpose.
-    #[doc(hidden)]
     #[must_use]
     pub fn purpose(&self) -> Purpose {
         match self.flags {
@@ -145,7 +143,6 @@ impl<'a> Packet<'a> {
     }
 
     /// Describes the size of its data, such as `2 bytes, end`. `unit` is the word after the number, for TCP.
-    #[doc(hidden)]
     #[must_use]
     pub fn size(&self, unit: &str) -> String {
         let count = self.bytes.len();

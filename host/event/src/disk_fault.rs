@@ -166,7 +166,6 @@ impl DiskFault {
     }
 
     /// Like `words`, but `name` turns the number of a file into its name.
-    #[doc(hidden)]
     pub fn describe(self, name: &dyn Fn(u32) -> String) -> String {
         match self.consequence() {
             Some(consequence) => self.action(name) + ": " + consequence,
@@ -175,7 +174,6 @@ impl DiskFault {
     }
 
     /// The second part of those words, after the colon; `None` if the first part says all.
-    #[doc(hidden)]
     #[must_use]
     pub fn consequence(self) -> Option<&'static str> {
         match self {
@@ -187,7 +185,6 @@ impl DiskFault {
     }
 
     /// Returns the first part of `words`, without the consequence. `name` turns the number of a file into its name.
-    #[doc(hidden)]
     pub fn action(self, name: &dyn Fn(u32) -> String) -> String {
         match self {
             Self::Rot { file, offset, .. } => format!("corrupts byte {offset} of {}", name(file)),

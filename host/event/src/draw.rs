@@ -46,7 +46,6 @@ pub enum Concern {
 }
 
 /// One step of a strong 64-bit mixer (SplitMix64's finaliser).
-#[doc(hidden)]
 #[must_use]
 pub fn mix(value: u64) -> u64 {
     let mut z = value.wrapping_add(0x9e37_79b9_7f4a_7c15);

@@ -26,7 +26,6 @@ pub enum FileName<'a> {
 
 impl<'a> FileName<'a> {
     /// Returns the kind and the body of its note.
-    #[doc(hidden)]
     #[must_use]
     pub fn encode(&self) -> (u32, Vec<u8>) {
         let (kind, file, size, path) = match *self {
@@ -66,7 +65,6 @@ impl<'a> FileName<'a> {
     }
 
     /// Names a file of a program: by its path if that is known, or else by its number.
-    #[doc(hidden)]
     #[must_use]
     pub fn label(file: u32, path: Option<&str>) -> String {
         match (file, path) {
@@ -77,7 +75,6 @@ impl<'a> FileName<'a> {
     }
 
     /// Names a file by its number. The files of *guests*, the Raft nodes written for raftbox, have no paths.
-    #[doc(hidden)]
     #[must_use]
     pub fn numbered(file: u32) -> String {
         format!("file {file}")

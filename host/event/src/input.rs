@@ -93,7 +93,6 @@ impl Operation<'_> {
 impl Cause {
     /// Returns the input that this cause stores. It is inlined, so a `match` of the result compiles to one of the
     /// cause.
-    #[doc(hidden)]
     #[cfg_attr(not(target_family = "wasm"), inline(always))]
     #[must_use]
     pub fn input(&self) -> Input<'_> {
@@ -132,7 +131,6 @@ impl Cause {
 
 impl Event<'_> {
     /// Returns the input of a cause, and `None` for an effect.
-    #[doc(hidden)]
     #[cfg_attr(not(target_family = "wasm"), inline(always))]
     #[must_use]
     pub fn input(&self) -> Option<Input<'_>> {

@@ -84,28 +84,24 @@ impl SyncScope {
     }
 
     /// Returns the scope of a file and all names.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_names(file: u32) -> Self {
         Self(file)
     }
 
     /// Returns the same scope for a part of the file.
-    #[doc(hidden)]
     #[must_use]
     pub fn part(self) -> Self {
         Self(self.0 | PART)
     }
 
     /// Whether the sync leaves some writes to its file unsynced.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_part(self) -> bool {
         self.0 & PART != 0
     }
 
     /// Returns the effect of a program that starts a sync with this scope.
-    #[doc(hidden)]
     #[must_use]
     pub fn effect(self, node: NodeId, sync: u64) -> Effect<'static> {
         Effect::SyncFile { node, sync, file: self.0 }
@@ -135,7 +131,6 @@ impl SyncScope {
     }
 
     /// Describes it. `name` turns the number of a file into its name.
-    #[doc(hidden)]
     pub fn describe(self, name: &dyn Fn(u32) -> String) -> String {
         let name = |file| if self.is_part() { format!("a part of {}", name(file)) } else { name(file) };
         match (self.file(), self.covers_names()) {
@@ -162,7 +157,6 @@ impl SyncScope {
 impl Effect<'_> {
     /// Returns the scope of a program's sync. The sync of a *guest*, a Raft node written for raftbox, has none: it
     /// covers the whole disk.
-    #[doc(hidden)]
     #[inline]
     #[must_use]
     pub fn sync_scope(&self) -> Option<SyncScope> {

@@ -13,7 +13,6 @@ use std::str::FromStr;
 type ErrorText = String;
 
 /// The reason why a text is no valid time or size.
-#[doc(hidden)]
 pub enum QuantityError {
     /// The text has none of the valid `forms`.
     Malformed { forms: &'static str, examples: String },
@@ -162,7 +161,6 @@ impl Span {
     pub const MAX: Self = Self(SPAN_MAX);
 
     /// Like `from_str`, whose error is only a text.
-    #[doc(hidden)]
     pub fn parse(text: &str) -> Result<Self, QuantityError> {
         let micros = TIMES.read(text)?;
         if micros > SPAN_MAX { Err(QuantityError::TooLong) } else { Ok(Self(micros)) }
@@ -357,7 +355,6 @@ impl fmt::Display for Ratio {
 
 /// Stores a type with `Display` and `FromStr` as text in files. The error of `FromStr` continues a sentence that begins
 /// with "it". `expected` describes the text to people who wrote another type of value.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! as_text {
     ($type:ty, $expected:expr) => {
@@ -377,7 +374,6 @@ macro_rules! as_text {
 
 /// Deserializes a value from a text. A whole number is read as its text: `0` is a valid time, and `5` gets the error
 /// that it has no unit.
-#[doc(hidden)]
 pub fn from_text<'de, D: Deserializer<'de>, T: FromStr<Err = ErrorText>>(
     from: D,
     expected: &'static str,

@@ -15,7 +15,6 @@ use serde::{Deserialize, Serialize};
 use std::ops::Not;
 
 /// The mark of the wrong step.
-#[doc(hidden)]
 pub const WRONG: char = '!';
 
 /// The most characters of a long sentence in a label.
@@ -44,7 +43,6 @@ pub struct Line {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) label: Option<String>,
     /// Its lane. It is for the picture, and can change in any release.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lane: Option<Lane>,
     /// The event at which the picture draws this line, if that is not `event`. It is for the picture, and can change in
@@ -64,7 +62,6 @@ pub struct Line {
     pub(crate) excerpt: Option<Excerpt>,
     /// The places of its actions in the source, if they are known. Each has `action`, `earlier` (for "after"), `text`,
     /// the `stack` with each `function`, `file` and `line`, and `deciding`, the index of the call that decided.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub source: Vec<Source>,
     /// The actions whose places are not known yet, each with its event.
@@ -73,7 +70,6 @@ pub struct Line {
 }
 
 impl Line {
-    #[doc(hidden)]
     #[must_use]
     pub fn new(EventRef { event, at }: EventRef, mark: char, text: &str) -> Self {
         Self {
@@ -95,7 +91,6 @@ impl Line {
     }
 
     /// Returns the number of its event.
-    #[doc(hidden)]
     #[inline]
     #[must_use]
     pub fn event_number(&self) -> EventNumber {
@@ -108,7 +103,6 @@ impl Line {
     }
 
     /// Sets the part of the sentence that the picture shows.
-    #[doc(hidden)]
     #[must_use]
     pub fn labelled(self, label: &str) -> Self {
         Self { label: (label != self.text).then(|| printable(label).into()), ..self }
@@ -129,7 +123,6 @@ impl Line {
     }
 
     /// Marks it as the line that shows the violation: `!` for the wrong step, and `✗` for the harm that followed.
-    #[doc(hidden)]
     #[must_use]
     pub fn marked_as_violation(self, is_wrong_step: bool) -> Self {
         Self { mark: if is_wrong_step { WRONG } else { '✗' }, is_harm: !is_wrong_step, ..self }
@@ -184,7 +177,6 @@ impl Line {
     }
 
     /// Whether it is a wrong step.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_wrong(&self) -> bool {
         self.mark == WRONG
@@ -272,7 +264,6 @@ impl Source {
     }
 
     /// Returns the action with only its deciding call, such as `step in main.commitTo (main.go:210)`.
-    #[doc(hidden)]
     #[must_use]
     pub fn brief(&self) -> String {
         describe(self.action, self.earlier, self.deciding_frame().cloned().as_slice())

@@ -88,7 +88,6 @@ impl Line {
     }
 
     /// Changes the line of this event for people: an action of raftbox itself gets another word than "operator".
-    #[doc(hidden)]
     pub fn name_actor(&mut self, event: &Event<'_>) {
         if is_action_of_raftbox(event) {
             self.what = RAFTBOX;

@@ -229,7 +229,6 @@ impl Evidence {
 
     /// Reads the events of a run. For Raft guests it keeps only what this failure needs.
     #[must_use]
-    #[doc(hidden)]
     pub fn collect<'a>(
         plan: &Plan,
         events: impl Iterator<Item = (Micros, Event<'a>)>,
@@ -241,14 +240,12 @@ impl Evidence {
 
     /// Returns the step that a guest should have taken before the failure.
     #[must_use]
-    #[doc(hidden)]
     pub fn missed_duty(&self) -> Option<MissedDuty> {
         self.missed_duty
     }
 
     /// Like [`collect`](Self::collect), for a caller that may already know the missing step.
     #[must_use]
-    #[doc(hidden)]
     pub fn collect_with_duty<'a>(
         plan: &Plan,
         events: impl Iterator<Item = (Micros, Event<'a>)>,
@@ -479,7 +476,6 @@ impl Evidence {
     /// Whether the account depends on the files that were read. Reads are no events, so the caller must repeat the run.
     ///
     /// They matter if a server has lost data in a crash, and afterwards has ended or has started with a wrong state.
-    #[doc(hidden)]
     #[must_use]
     pub fn wants_reads(&self, breach: &Breach) -> bool {
         if matches!(breach.kind, BreachKind::Exit { .. } | BreachKind::Standstill) {
@@ -505,7 +501,6 @@ impl Evidence {
     }
 
     /// Adds the reads that a repetition of the run has recorded.
-    #[doc(hidden)]
     pub fn add_reads(&mut self, reads: Vec<(EventNumber, NodeId, FileRead)>) {
         self.reads = reads;
     }

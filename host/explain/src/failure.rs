@@ -68,7 +68,6 @@ mod waits;
 pub use crate::account_line::Line;
 pub use account::{FailureAccount, LabHints};
 pub use saved::SavedAccount;
-#[doc(hidden)]
 pub use {
     crate::account_line::{Lane, Source, WRONG},
     account::NamedDuty,
@@ -86,7 +85,6 @@ use raftbox_event::{Endpoint, NodeId, is_server, printable};
 
 impl FailureAccount {
     /// Returns the account of a violation, from the evidence for it.
-    #[doc(hidden)]
     #[must_use]
     pub fn new(evidence: &Evidence, breach: &Breach) -> Self {
         let property = &*breach.property;

@@ -17,7 +17,6 @@ pub struct Summary {
     /// The sentences that the caller has not taken yet, each with the number of the event that completed it.
     pub entries: Vec<(EventNumber, Entry)>,
     /// The main events so far, in a few words each.
-    #[doc(hidden)]
     pub outline: Vec<Entry>,
     /// The kinds of notes that the nodes wrote.
     pub notes: NoteKinds,
@@ -49,7 +48,6 @@ impl Summary {
     }
 
     /// Like `new`, but `kept` can also choose the outline.
-    #[doc(hidden)]
     #[must_use]
     pub fn keeping(scenario: &Scenario, kept: KeptStory) -> Self {
         Self {

@@ -93,7 +93,6 @@ pub struct Timeline {
 impl Timeline {
     /// Returns the story of a run of this scenario, before its first event.
     #[must_use]
-    #[doc(hidden)]
     pub fn of(scenario: &Scenario) -> Self {
         Self {
             nodes: Nodes::new(scenario.nodes),

@@ -26,11 +26,10 @@
 //! This example records two events, and asks for the state after each:
 //!
 //! ```
-//! # mod raftbox { pub use {raftbox_event as event, raftbox_explain as explain, raftbox_scenario as scenario}; }
-//! use raftbox::event::{Cause, Encoder};
-//! use raftbox::scenario::Scenario;
-//! use raftbox::event::trace::{Keep, Trace};
-//! use raftbox::explain::view::Recording;
+//! use raftbox_event::{Cause, Encoder};
+//! use raftbox_scenario::Scenario;
+//! use raftbox_event::trace::{Keep, Trace};
+//! use raftbox_explain::view::Recording;
 //!
 //! let mut trace = Trace::new(b"header", Keep::All);
 //! for (at, cause) in [

@@ -145,7 +145,6 @@ pub fn admit(bytes: &[u8], arena: Option<u64>) -> Result<Admitted, Refusal> {
 ///
 /// # Errors
 /// As for [`admit`].
-#[doc(hidden)]
 pub fn admit_with_import(bytes: &[u8], arena: u64, name: &str) -> Result<Admitted, Refusal> {
     admit_module(bytes, Some(arena), Some(name))
 }

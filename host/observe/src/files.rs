@@ -64,16 +64,13 @@ pub struct Restart {
     /// Each path that lost something, with a clause that follows it, such as "lost its last 158 bytes".
     pub losses: Vec<(String, String)>,
     /// The first change of each such path that was not durable, if it is known.
-    #[doc(hidden)]
     pub lost_changes: Vec<(String, FileChange)>,
     /// The written bytes of each file that have not reached the disk.
-    #[doc(hidden)]
     pub lost_ranges: Vec<(u32, Range<u64>)>,
 }
 
 impl Restart {
     /// Returns the number of the event in which the machine booted.
-    #[doc(hidden)]
     #[inline]
     #[must_use]
     pub fn event_number(&self) -> EventNumber {
@@ -81,7 +78,6 @@ impl Restart {
     }
 
     /// Returns the first change of a path that was not durable.
-    #[doc(hidden)]
     #[must_use]
     pub fn first_lost_change(&self, path: &str) -> Option<&FileChange> {
         self.lost_changes.iter().find(|(changed_path, _)| changed_path == path).map(|(_, change)| change)
@@ -94,7 +90,6 @@ impl Restart {
     }
 
     /// Returns those clauses, without the separators.
-    #[doc(hidden)]
     #[must_use]
     pub fn clauses(&self) -> Vec<String> {
         let named = self.losses.iter().take(NAMED_FILES_MAX).map(|(path, loss)| format!("{path} {loss}"));
@@ -108,7 +103,6 @@ impl Restart {
 }
 
 /// A change of a file.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileChange {
     /// The event in which the program made it.
@@ -119,7 +113,6 @@ pub struct FileChange {
 }
 
 /// The way in which a program has changed a file.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeKind {
     Write,
@@ -234,7 +227,6 @@ pub struct Files {
 impl Files {
     /// Creates the state before the first event. With `stale_cache`, the bytes of a failed sync stay unsaved even after
     /// a restart of the program.
-    #[doc(hidden)]
     #[must_use]
     pub fn new(stale_cache: bool) -> Self {
         Self { stale_cache, ..Self::default() }
@@ -245,7 +237,6 @@ impl Files {
     }
 
     /// Returns the change that has given a file its path, if that was since the last crash.
-    #[doc(hidden)]
     #[must_use]
     pub fn last_path_change(&self, node: NodeId, file: u32) -> Option<&FileChange> {
         self.machine(node)?.files.get(&file)?.path_change.as_ref()
@@ -259,7 +250,6 @@ impl Files {
     }
 
     /// Names a file for people.
-    #[doc(hidden)]
     #[must_use]
     pub fn name(&self, node: NodeId, file: u32) -> String {
         FileName::label(file, self.path(node, file))

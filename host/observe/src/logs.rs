@@ -28,7 +28,6 @@
 //! | `progress` | the rules for applied entries, terms, snapshots and members |
 
 mod built_in;
-#[doc(hidden)]
 pub mod progress;
 mod rule;
 
@@ -259,7 +258,6 @@ struct RuleMatch<'a> {
 }
 
 /// The host names that the user has chosen, each with its machine.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct HostNames(pub Vec<(String, NodeId)>);
 
@@ -304,21 +302,18 @@ impl Logs {
     }
 
     /// Adds the rules with the key `term`.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_term_rules(self, term_rules: Vec<String>) -> Self {
         Self { term_rules, ..self }
     }
 
     /// Adds the user's own names of the machines.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_host_names(self, host_names: HostNames) -> Self {
         Self { host_names, ..self }
     }
 
     /// Returns the term in a line that matches a rule with the key `term`.
-    #[doc(hidden)]
     #[must_use]
     pub fn term_in(&self, line: &[u8]) -> Option<u64> {
         if self.term_rules.is_empty() {
@@ -342,7 +337,6 @@ impl Logs {
     }
 
     /// Returns each rule of the cluster file with its key, and whether a line has matched it.
-    #[doc(hidden)]
     pub fn rule_usage(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
         self.custom_rules.iter().filter_map(|rule| {
             let (key, _) = KEYS.into_iter().find(|(_, meaning)| *meaning == rule.meaning)?;
@@ -357,21 +351,18 @@ impl Logs {
     }
 
     /// Returns the way in which that line names its group, if it says that the server leads a term.
-    #[doc(hidden)]
     #[must_use]
     pub fn group_naming(&self, node: NodeId) -> Option<GroupNaming> {
         self.servers.get(node_index(node))?.last_naming
     }
 
     /// Returns the number of servers whose lines name a group.
-    #[doc(hidden)]
     #[must_use]
     pub fn servers_in(&self, group: &str) -> usize {
         self.servers.iter().filter(|log| log.groups.contains_key(group)).count()
     }
 
     /// Whether any server runs several groups.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_several_groups(&self) -> bool {
         self.has_started_several_groups || self.servers.iter().any(|log| log.groups.len() > 1)
@@ -390,20 +381,17 @@ impl Logs {
     }
 
     /// Returns the running servers that report that they lead a group.
-    #[doc(hidden)]
     pub fn leaders(&self) -> impl Iterator<Item = NodeId> {
         (1..).zip(&self.servers).filter(|(_, log)| log.leads_any_group()).map(|(node, _)| node)
     }
 
     /// Returns the groups in which a running server has a role.
-    #[doc(hidden)]
     pub fn groups_with(&self, role: Role) -> impl Iterator<Item = &str> {
         let groups = self.servers.iter().flat_map(|log| log.groups.iter());
         groups.filter(move |(_, server)| server.role == Some(role)).map(|(group, _)| group.as_str())
     }
 
     /// Returns the rules of the cluster file.
-    #[doc(hidden)]
     pub fn own_rules(&self) -> impl Iterator<Item = &str> {
         self.custom_rules.iter().map(|rule| rule.pattern.as_str())
     }

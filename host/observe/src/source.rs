@@ -42,7 +42,6 @@ pub struct Stack {
 impl Stack {
     /// Decodes the stack in a *note*, in which a Raft node written for raftbox reports one of its steps. `location` is
     /// the part of the note with the encoded calls. Returns `None` if it is empty or invalid.
-    #[doc(hidden)]
     #[must_use]
     pub fn from_note(location: &[u8]) -> Option<Self> {
         let calls = raftbox_abi::source::decode(location).filter(|calls| !calls.is_empty())?;

@@ -390,13 +390,11 @@ impl Unsynced {
     }
 
     /// Ends the oldest pending sync, but leaves its writes in doubt.
-    #[doc(hidden)]
     pub fn skip_sync(&mut self) {
         self.pending.pop_front();
     }
 
     /// Forgets the unsynced operations and the pending syncs, as a boot after a crash does.
-    #[doc(hidden)]
     pub fn forget_unsynced(&mut self) {
         let node = std::mem::take(&mut self.node);
         let files = std::mem::take(&mut self.files);
@@ -404,7 +402,6 @@ impl Unsynced {
     }
 
     /// Ends the oldest pending sync, and settles the operations that it covers.
-    #[doc(hidden)]
     pub fn finish_sync(&mut self, succeeds: bool) {
         let Some(sync) = self.pending.pop_front() else { return };
         if succeeds && sync.scope.is_none() {
@@ -488,7 +485,6 @@ impl Unsynced {
     }
 
     /// The number of sectors of each operation in doubt, oldest first.
-    #[doc(hidden)]
     pub fn sectors(&self) -> impl Iterator<Item = u32> {
         self.operations.iter().map(|operation| operation.sectors)
     }
@@ -513,7 +509,6 @@ impl Unsynced {
     }
 
     /// Returns the clause of [`Self::failing`] without the separator, or `None` if the failure loses nothing.
-    #[doc(hidden)]
     #[must_use]
     pub fn failing_clause(&self) -> Option<String> {
         let sync = self.pending.front()?;

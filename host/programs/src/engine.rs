@@ -95,7 +95,6 @@ impl Programs {
     ///
     /// # Errors
     /// If the engine failed.
-    #[doc(hidden)]
     pub fn stacks(&self, wanted: &Wanted<'_>) -> Result<Found, Abort> {
         let stacks = Stacks::default();
         let mut witnesses = Vec::new();

@@ -52,7 +52,6 @@ mod memory;
 mod nanos;
 pub mod native;
 mod net;
-#[doc(hidden)]
 pub mod probes;
 mod process;
 mod program;
@@ -61,7 +60,6 @@ mod rewrite;
 mod schedule;
 mod settings;
 mod split;
-#[doc(hidden)]
 pub mod unwind;
 
 pub use calls::monitor::has_reports;

@@ -122,7 +122,6 @@ impl Settings {
     pub const HOME: &str = "/home/user";
 
     /// The folder of a test's own program, and of those that it can start. It is in `PATH`.
-    #[doc(hidden)]
     pub const PROGRAMS: &str = "/usr/local/bin/";
 
     /// Creates the settings of a program without arguments and mounts.

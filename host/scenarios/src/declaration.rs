@@ -85,7 +85,6 @@ impl Declaration {
 /// A user's own scenario file. A [`Scenario`] has all defaults filled in, so only this text shows which keys the user
 /// wrote.
 #[derive(Clone, Copy, Debug, Default)]
-#[doc(hidden)]
 pub struct OwnFile<'a> {
     /// The text of the file; empty for a built-in scenario.
     pub text: &'a str,
@@ -95,7 +94,6 @@ pub struct OwnFile<'a> {
 
 impl OwnFile<'_> {
     /// Whether the file or its variant has a key, for example `faults.replace`.
-    #[doc(hidden)]
     #[must_use]
     pub fn has(&self, key: &str) -> bool {
         if self.text.is_empty() {
@@ -119,7 +117,6 @@ impl Scenario {
     }
 
     /// Gives all nodes a setting. Seeds do not draw it then.
-    #[doc(hidden)]
     pub fn pin_setting(&mut self, key: &str, setting: Setting) {
         if key == SNAPSHOT_BYTES {
             self.stop_drawing_snapshot_bytes();
@@ -136,7 +133,6 @@ impl Scenario {
     }
 
     /// Lets the settings in a user's own file win over those that seeds draw.
-    #[doc(hidden)]
     pub fn prefer_written_settings(&mut self, file: OwnFile<'_>) {
         if file.has("node.snapshot_bytes") && !file.has("faults.compact") {
             self.stop_drawing_snapshot_bytes();
@@ -172,7 +168,6 @@ impl Scenario {
     }
 
     /// Like [`fit_guest`](Self::fit_guest), but keeps each key that a user's own file writes.
-    #[doc(hidden)]
     pub fn fit(&mut self, declaration: &Declaration, file: OwnFile<'_>) {
         self.fit_unwritten_keys(declaration, &|key| file.has(key));
     }
@@ -212,7 +207,6 @@ impl Scenario {
 
     /// Switches off the faults that another build in the cluster does not survive, unless a user's own file asks for
     /// them.
-    #[doc(hidden)]
     pub fn limit_faults_to(&mut self, declaration: &Declaration, file: OwnFile<'_>) {
         self.switch_off_undeclared_faults(declaration, &|key| file.has(key));
     }

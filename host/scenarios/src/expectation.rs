@@ -120,7 +120,6 @@ impl Expect {
     ///
     /// `step_results` has the expectations of the run's steps, and `awaited` the quantities that steps have waited for.
     /// `facts` has the values of all quantities, and `rulings` the result of each property.
-    #[doc(hidden)]
     #[must_use]
     pub fn judge(
         &self,

@@ -122,20 +122,17 @@ impl Fact {
     }
 
     /// The fact that the node has this membership, such as `voter`, in the last committed configuration.
-    #[doc(hidden)]
     pub fn of_membership(node: NodeId, membership: &str) -> Self {
         Self::new(Quantity::Node(OfNode::Membership, node), Relation::Equal, Value::Text(membership.into()))
     }
 
     /// The fact that a server has just done something rare.
-    #[doc(hidden)]
     #[must_use]
     pub fn of_rare_moment(node: NodeId) -> Self {
         Self::new(Quantity::Lines(Endpoint::Node(node)), Relation::DoesRare, Value::Number(0))
     }
 
     /// Returns its quantities. S1 stands in for the aliases `leader`, `follower` and `crashed`.
-    #[doc(hidden)]
     pub fn quantities(&self) -> impl Iterator<Item = Quantity> {
         let other = match &self.value {
             Operand::Quantity(other) => Some(*other),
@@ -146,7 +143,6 @@ impl Fact {
 
     /// Whether it compares with the role `down`, `paused` or `unknown`. raftbox knows these without a report from the
     /// node.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_about_running(&self) -> bool {
         matches!(&self.value, Operand::Value(Value::Text(role)) if ["down", "paused", "unknown"].contains(&role.as_str()))

@@ -531,7 +531,6 @@ impl Faults {
 
     /// With `core`, the nodes outside the healed majority can get one more fault when the fault window ends. Returns
     /// the keys of those faults that `without` switches off.
-    #[doc(hidden)]
     #[must_use]
     pub fn switches_of_core(&self) -> Vec<String> {
         let kinds = [FaultKind::Crash, FaultKind::Deaf, FaultKind::Mute, FaultKind::Partition, FaultKind::Pause];

@@ -127,7 +127,6 @@ pub fn profile_text<'a>(profiles: &[(&str, &'a str)], name: &str) -> Result<&'a 
 
 /// The texts of built-in scenarios and profiles: the current ones, or those of a release.
 #[derive(Clone, Copy)]
-#[doc(hidden)]
 pub struct Library<'a> {
     pub scenarios: &'a [(&'a str, &'a str)],
     pub profiles: &'a [(&'a str, &'a str)],
@@ -135,11 +134,9 @@ pub struct Library<'a> {
 
 impl Library<'_> {
     /// The texts of this version.
-    #[doc(hidden)]
     pub const CURRENT: Library<'static> = Library { scenarios: LIBRARY, profiles: PROFILES };
 
     /// Reads a scenario, or a variant of it, with its own profile or the given one.
-    #[doc(hidden)]
     pub fn read(
         &self,
         file: &str,
@@ -156,7 +153,6 @@ impl Library<'_> {
     }
 
     /// A built-in scenario, or a variant of one.
-    #[doc(hidden)]
     pub fn built_in(&self, full_name: &str, profile: Option<&str>) -> Result<Scenario, Mistake> {
         let (name, variant) = parted(full_name);
         let Some((_, text)) = self.scenarios.iter().find(|(known, _)| *known == name) else {

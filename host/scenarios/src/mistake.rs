@@ -26,7 +26,6 @@ pub struct Mistake {
 
 impl Mistake {
     /// A mistake at a byte of a text, or without a place.
-    #[doc(hidden)]
     pub fn at(file: &str, text: &str, offset: Option<usize>, what: String) -> Self {
         match offset {
             Some(offset) => {
@@ -37,7 +36,6 @@ impl Mistake {
     }
 
     /// Returns the first line of [`what`](Self::what), without the quoted line of the file below it.
-    #[doc(hidden)]
     #[must_use]
     pub fn reason(&self) -> &str {
         self.what.lines().next().unwrap_or_default()

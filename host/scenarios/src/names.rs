@@ -58,7 +58,6 @@ pub enum Target {
 
 impl Target {
     /// Whether it is `follower`: the next voter after the leader. Only clusters of real servers have this target.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_follower(self) -> bool {
         self == Self::Node(FOLLOWER)

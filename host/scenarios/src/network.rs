@@ -62,7 +62,6 @@ impl Network {
     }
 
     /// Removes the faults of single messages. The latencies and the bandwidth stay.
-    #[doc(hidden)]
     pub fn make_reliable(&mut self) {
         for rate in self.rates_mut() {
             *rate = Ratio::NEVER;

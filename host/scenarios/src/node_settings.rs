@@ -84,7 +84,6 @@ const DEFAULT_ELECTION_MIN: u64 = 150_000;
 const DEFAULT_ELECTION_MAX: u64 = 300_000;
 
 /// The settings of the built-in node that decide when it starts an election.
-#[doc(hidden)]
 #[allow(missing_docs, reason = "the fields are named after the settings")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timeouts {
@@ -119,7 +118,6 @@ fn time_without_unit(key: &str, setting: &Setting) -> Option<Span> {
 ///
 /// # Errors
 /// If the value has no unit or the wrong one, or if the name is misspelt.
-#[doc(hidden)]
 pub fn check(key: &str, setting: &Setting) -> Result<(), String> {
     let Some(kind) = kind_of(key) else {
         return match nearest(key, SETTINGS.iter().map(|(known, _)| *known)) {
@@ -222,7 +220,6 @@ impl Scenario {
     }
 
     /// Returns the times of the built-in node in `[node]`, with its defaults.
-    #[doc(hidden)]
     #[must_use]
     pub fn timeouts(&self) -> Timeouts {
         let time = |key: &str, default: u64| {
@@ -238,7 +235,6 @@ impl Scenario {
 
     /// Returns a remark about each value that the built-in node accepts, but that is probably a mistake or an
     /// experiment.
-    #[doc(hidden)]
     #[must_use]
     pub fn remarks_on_settings(&self) -> Vec<String> {
         let mut remarks = self.times_without_unit();

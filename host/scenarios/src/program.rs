@@ -402,7 +402,6 @@ impl Scenario {
 
     /// Whether the scenario asks to heal only a majority after the faults. In a cluster of programs, all nodes are
     /// healed.
-    #[doc(hidden)]
     #[must_use]
     pub fn heals_a_majority(&self) -> bool {
         self.faults.core && !self.has_programs()

@@ -42,7 +42,6 @@ pub struct Setup {
 impl Setup {
     /// Returns the index of a node in `nodes`. It can be beyond the end.
     #[inline]
-    #[doc(hidden)]
     pub fn node_index(&self, node: NodeId) -> Option<usize> {
         let index = (node as usize).checked_sub(1)?;
         match self.servers {
@@ -53,7 +52,6 @@ impl Setup {
     }
 
     /// The number of each node.
-    #[doc(hidden)]
     pub fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         let servers = self.servers.unwrap_or(NodeId::MAX);
         let positions = (1..).take(self.nodes.len());
@@ -62,7 +60,6 @@ impl Setup {
 
     /// Returns the node that receives the messages to an endpoint. A client has such a node only if it is a program.
     #[inline]
-    #[doc(hidden)]
     pub fn receiver(&self, to: Endpoint) -> Option<NodeId> {
         match to {
             Endpoint::Node(node) => Some(node),
@@ -71,7 +68,6 @@ impl Setup {
     }
 
     /// The engine's guest that a node runs in a boot.
-    #[doc(hidden)]
     pub fn guest_in_boot(&self, node: NodeId, boot: u32) -> usize {
         let last_change = self.changes.iter().rfind(|(changed, first_boot, _)| *changed == node && *first_boot <= boot);
         if let Some((_, _, guest)) = last_change {

@@ -18,7 +18,6 @@
 
 mod act;
 mod describe;
-#[doc(hidden)]
 pub mod encode;
 mod large;
 mod roles;
@@ -32,7 +31,6 @@ use std::fmt;
 
 pub use crate::names::{CrashPoint, CrashPoint as Moment, Jump, Message, Name, Survive, Sync, Target};
 pub use act::{Act, Ask, Damage, Later, Mail, Place, Question, Syncs, Task};
-#[doc(hidden)]
 pub use act::{READ_MODES, isolated, separated};
 pub use large::{Kept, Large, OldMessage, Request, Talk};
 pub use raftbox_abi::note::ReadMode;
@@ -65,7 +63,6 @@ pub enum When {
 
 impl When {
     /// Whether the step waits for the one before it.
-    #[doc(hidden)]
     #[must_use]
     pub const fn follows(&self) -> bool {
         matches!(self, Self::Then(_) | Self::Once(_))

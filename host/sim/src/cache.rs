@@ -133,7 +133,6 @@ fn create_with_folders(path: &Path) -> io::Result<File> {
 }
 
 /// Writes a file of the cache: a checksum of 16 bytes, and then `bytes`. A failure leaves no file.
-#[doc(hidden)]
 pub fn keep(file: &Path, bytes: &[u8]) {
     // Other processes must never read an incomplete file, so it gets its name last.
     static WRITES: AtomicU64 = AtomicU64::new(0);
@@ -170,7 +169,6 @@ fn load(engine: &Engine, file: &Path) -> Option<Module> {
 }
 
 /// Copies a compiled module to another engine with the same settings for its compiler.
-#[doc(hidden)]
 #[allow(unsafe_code, reason = "wasmtime has just written this code")]
 pub fn copy(module: &Module, engine: &Engine) -> wasmtime::Result<Module> {
     // SAFETY: the bytes are the unchanged output of `serialize`. wasmtime checks that the settings are the same.
@@ -346,7 +344,6 @@ pub fn trim(cache: &Path, limit: u64) -> u64 {
 
 /// Whether it is time for the next [`trim`]. A trim reads the sizes of all files, which takes longer than a small run.
 /// A result of `true` restarts the pause.
-#[doc(hidden)]
 #[must_use]
 pub fn is_due(cache: &Path) -> bool {
     const PAUSE: Duration = Duration::from_secs(60);

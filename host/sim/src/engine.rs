@@ -78,7 +78,6 @@ impl Call<'_> {
     }
 
     /// Returns the signal that the call delivers.
-    #[doc(hidden)]
     #[must_use]
     pub fn signal(self) -> Option<Signal> {
         [Signal::Terminate, Signal::Kill].into_iter().find(|signal| self == Self::of_signal(*signal))
@@ -150,13 +149,11 @@ pub trait Engine<H: Host> {
     fn node(&self, guest: usize) -> Result<Self::Node, Abort>;
 
     /// Whether it runs programs that release 0.1.3 or an earlier one has saved.
-    #[doc(hidden)]
     fn is_as_0_1_3(&self) -> bool {
         false
     }
 
     /// Whether it runs programs whose machines can report the resources in use at the end of a run (a *census*).
-    #[doc(hidden)]
     fn takes_census(&self) -> bool {
         false
     }

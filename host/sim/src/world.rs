@@ -38,10 +38,8 @@ pub mod injector;
 #[cfg(any(test, feature = "wasmtime"))]
 pub mod metadata;
 #[cfg(feature = "wasmtime")]
-#[doc(hidden)]
 pub mod program;
 #[cfg(any(test, feature = "wasmtime"))]
-#[doc(hidden)]
 pub mod promises;
 pub mod turn;
 

@@ -58,8 +58,8 @@ use std::sync::atomic::AtomicBool;
 /// A run fails if a program panics or exits with an error, if the answers that the client gets are not linearizable, or
 /// if the servers do not answer after the faults. Each server has its own files, also in its working folder and `/tmp`,
 /// and a crash loses what it has not synced. The built-in client sends requests to all servers, so they must share
-/// their data. `docs/reference/cluster-file.md` in the repository has all keys, and the [guide](crate::scenario::GUIDE)
-/// has all steps.
+/// their data. `docs/reference/cluster-file.md` in the repository has all keys, and `raftbox scenarios --guide`
+/// prints all steps.
 ///
 /// The first run or search builds the nodes, and the later ones reuse them.
 ///

@@ -145,7 +145,6 @@ impl Case {
     ///
     /// # Errors
     /// If the engine failed.
-    #[doc(hidden)]
     pub fn judge<E: Engine<Turn>>(
         &self,
         engine: &Rc<E>,
@@ -185,7 +184,6 @@ impl Case {
 
     /// Returns the rule that a failure breaks: the sentence that states its property, or the behaviour that the
     /// scenario describes.
-    #[doc(hidden)]
     #[must_use]
     pub fn rule(&self, failure: &Failure) -> String {
         if failure.property != EXPECTATION {

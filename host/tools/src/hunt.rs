@@ -15,7 +15,6 @@
 //! | [`tally`] | counts the events of a run |
 
 pub mod causes;
-#[doc(hidden)]
 pub mod coverage;
 pub mod ledger;
 pub mod tally;
@@ -66,7 +65,6 @@ pub struct Outcome {
 
 impl Outcome {
     /// Judges a run that has ended. `expectations` is `None` for the replay of a recorded run.
-    #[doc(hidden)]
     #[must_use]
     pub fn of(header: &Header, record: &Record, expectations: Option<&[Expectation]>) -> Self {
         Self::from_rulings(header, record, &record.rulings(), expectations)
@@ -153,7 +151,6 @@ fn final_outcome<E: Engine<Turn>>(
 }
 
 /// Returns the timeline of a run, like `raftbox run`.
-#[doc(hidden)]
 pub fn story<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<String, Abort> {
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
     let mut timeline = Timeline::of(&header.plan.scenario);

@@ -20,7 +20,6 @@
 mod candidates;
 mod suspects;
 
-#[doc(hidden)]
 pub use suspects::{FailureSite, SuspectReport, try_suspects};
 
 use crate::hunt::judge_until;

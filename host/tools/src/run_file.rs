@@ -155,7 +155,6 @@ impl PackedGuest {
     }
 
     /// Does the same for a module of at most this number of bytes.
-    #[doc(hidden)]
     #[must_use]
     pub fn unpack_within(&self, bytes: usize) -> Option<Vec<u8>> {
         gzip::unpack(&self.gzip, bytes).filter(|module| sha256(module) == self.sha256)
@@ -229,7 +228,6 @@ impl RunFile {
     }
 
     /// Returns the header, converted from its stored type to the current one.
-    #[doc(hidden)]
     #[must_use]
     pub fn header(&self) -> Header {
         self.head.header.load()

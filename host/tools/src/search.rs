@@ -126,7 +126,6 @@ impl Settings {
 }
 
 impl<'a> Search<'a> {
-    #[doc(hidden)]
     pub fn new(subject: Result<Searchable<'a>, Error>, seeds: Range<u64>) -> Self {
         Self { subject, settings: Settings { seeds, ..Settings::default() } }
     }
@@ -224,7 +223,6 @@ impl<'a> Search<'a> {
     /// Runs the seeds, and ignores `RAFTBOX_SEED` and similar variables.
     ///
     /// Once the seeds have begun, errors of a seed or of the ledger are returned beside the summary of the others.
-    #[doc(hidden)]
     pub fn run_observed(self, observer: &mut dyn Observer) -> Result<(Summary, Vec<Error>), Error> {
         let mut subject = self.subject?;
         let settings = self.settings;

@@ -59,7 +59,6 @@ pub fn recorded(run: &RunFile) -> Result<String, Broken> {
 ///
 /// # Errors
 /// If it is longer than [`LETTERS_MAX`].
-#[doc(hidden)]
 pub fn within_limit(link: String) -> Result<String, Broken> {
     if link.len() > LETTERS_MAX { Err(Broken::TooLong(link.len())) } else { Ok(link) }
 }

@@ -100,7 +100,6 @@ impl Shrunk {
     }
 
     /// Whether the result is a row of large steps.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_row(&self) -> bool {
         crate::steps::is_row(&self.plan.scenario)
@@ -125,11 +124,9 @@ pub enum ShrinkError {
 }
 
 /// Gets the best result so far after each trial. The flag says whether this trial has improved it.
-#[doc(hidden)]
 pub type Progress<'a> = &'a mut dyn FnMut(&Shrunk, bool);
 
 /// The engine of a thread, and that of the reference guest, if there is one.
-#[doc(hidden)]
 pub type Engines<E> = (Rc<E>, Option<Rc<E>>);
 
 /// The state of a search for a smaller plan.
@@ -191,7 +188,6 @@ pub fn shrink_until<E: Engine<Turn>>(
 ///
 /// # Errors
 /// If the plan violates no property, or an engine failed.
-#[doc(hidden)]
 pub fn shrink_on<E: Engine<Turn> + 'static>(
     threads: usize,
     engines: &(dyn Fn() -> Result<Engines<E>, Abort> + Sync),

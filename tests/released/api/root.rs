@@ -1,4 +1,4 @@
-//! Pins the published signatures of the root of `raftbox`, and of `raftbox::cli`.
+//! Pins the published signatures of the root of `raftbox`.
 //!
 //! This file compiles only while each listed item still has these types. The lines read like Rust, but generic
 //! parameters stand in square brackets. `impl A: B, C` requires these traits, and `Data` means
@@ -6,22 +6,21 @@
 //! whole notation.
 
 use super::Data;
-use raftbox::event::trace::Digest;
-use raftbox::explain::failure::FailureAccount;
-use raftbox::sim::engine::Abort;
-use raftbox::tools::hunt::{causes, tally};
+use raftbox_event::trace::Digest;
+use raftbox_explain::failure::FailureAccount;
+use raftbox_sim::engine::Abort;
+use raftbox_tools::compat::failures as causes;
+use raftbox_tools::hunt::tally;
 use std::collections::BTreeMap;
-use std::ffi::OsString;
 use std::fmt::{Debug, Display};
-use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::path::Path;
 use std::time::Duration;
 use std::{io, ops};
 
 released! {
     mod raftbox {
-        type Failure = raftbox::scenario::judgement::Broken;
+        struct Failure { property: String, event: Option<u64>, what: String, .. }
+        impl Failure: Data, Display {}
         struct Cluster { .. }
         impl Cluster: Send, Sync {
             fn open[A: AsRef<Path>](file: A) -> Result<Cluster, Error>;
@@ -77,38 +76,6 @@ released! {
             fn output(&self, seed: u64) -> Result<String, Error>;
             fn shrink(&self, seed: u64) -> Result<Option<String>, Error>;
             fn pack[A: AsRef<Path>](&self, file: A) -> Result<(), Error>;
-        }
-    }
-
-    mod raftbox::cli {
-        fn interrupt() -> bool;
-        fn main_with[A: Into<OsString> + Clone, B: IntoIterator<Item = A>](
-            args: B, environment: &Environment, out: &mut dyn io::Write, err: &mut dyn io::Write
-        ) -> u8;
-        fn signal(signal: Signal) -> bool;
-        struct Environment { width: Option<usize>, cache: Option<PathBuf>, checkout: Option<PathBuf>, progress: bool }
-        impl Environment: Clone, Debug, Default, Send, Sync {
-            fn of_this_process() -> Environment;
-        }
-        enum Signal { Interrupt, Terminate }
-        impl Signal: Data, Copy {
-            fn code(self) -> u8;
-        }
-    }
-
-    mod raftbox::cli::serve {
-        struct Server { .. }
-        impl Server: Send, Sync {
-            fn listen(port: u16, site: Site) -> io::Result<Server>;
-            fn address(&self) -> SocketAddr;
-            fn url(&self) -> String;
-            fn serve(this: &Arc<Server>);
-            fn stop(&self);
-        }
-        struct Site { .. }
-        impl Site: Debug, Send, Sync {
-            fn new(folder: PathBuf, run: Option<Vec<u8>>) -> Site;
-            fn with_cluster[A: Fn(&[u8]) -> Result<Vec<u8>, String> + Send + Sync + 'static](self, run: A) -> Site;
         }
     }
 }

@@ -25,14 +25,14 @@
 
 use crate::golden::{BoxError, ids, key, number, position, span};
 use goldenscript::{ArgumentConsumer, Command};
-use raftbox::check::{Checkers, Observed, Verdict};
-use raftbox::event::trace::{Keep, Trace};
-use raftbox::event::{Alteration, Cause, Effect, Encoder, Endpoint, Event, MessageName, Micros, Moot};
-use raftbox::explain::view::Recording;
-use raftbox::scenario::Scenario;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
 use raftbox_abi::note::{Body, EntryKind, PropertyKind, Refusal, Role};
 use raftbox_abi::{Note, hash};
+use raftbox_check::{Checkers, Observed, Verdict};
+use raftbox_event::trace::{Keep, Trace};
+use raftbox_event::{Alteration, Cause, Effect, Encoder, Endpoint, Event, MessageName, Micros, Moot};
+use raftbox_explain::view::Recording;
+use raftbox_scenario::compat::stored::Scenario;
 
 /// The events so far, and the current time.
 pub(crate) struct HandwrittenRun {

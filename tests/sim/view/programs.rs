@@ -19,20 +19,19 @@
 //! The page shows a [`Recording`] in three ways. A [`Picture`] is the cluster after one event. A diagram has the
 //! messages of a time window. A [`Film`] plays the run with captions.
 
-use raftbox::check::{LINEARIZABILITY, Verdict};
-use raftbox::event::trace::{Keep, Trace};
-use raftbox::event::{
+use raftbox_check::{LINEARIZABILITY, Verdict};
+use raftbox_event::trace::{Keep, Trace};
+use raftbox_event::{
     Cause, Connection, DATAGRAM, Effect, Encoder, Endpoint, MessageName, Micros, SERVERS_MAX, datagram,
 };
-use raftbox::explain::account::Account;
-use raftbox::explain::view::diagram::{Line, Window};
-use raftbox::explain::view::film::script::Weight;
-use raftbox::explain::view::film::{Film, Speed};
-use raftbox::explain::view::message::Shape;
-use raftbox::explain::view::picture::Picture;
-use raftbox::explain::view::{Recording, diff, program};
-use raftbox::scenario::plan::Plan;
-use raftbox::scenario::{Program, Scenario};
+use raftbox_explain::compat::account::Account;
+use raftbox_explain::view::diagram::{Line, Window};
+use raftbox_explain::view::film::line::Weight;
+use raftbox_explain::view::film::{Film, Speed};
+use raftbox_explain::view::message::Shape;
+use raftbox_explain::view::picture::Picture;
+use raftbox_explain::view::{Recording, diff, program};
+use raftbox_scenario::compat::stored::{Plan, Program, Scenario};
 
 /// The number of the machine C1. Client machines are numbered after all possible servers.
 const CLIENT: u32 = SERVERS_MAX + 1;
@@ -130,7 +129,7 @@ fn describe_picture(recording: &Recording, event: u64) -> String {
     assert!(picture.programs && picture.nodes.iter().all(|node| node.log.is_empty() && node.role.is_none()));
 
     let describe_node =
-        |node: &raftbox::explain::view::picture::Node| format!("S{} {} {:?}", node.id, node.status, node.more);
+        |node: &raftbox_explain::view::picture::Node| format!("S{} {} {:?}", node.id, node.status, node.more);
     let nodes: Vec<String> = picture.nodes.iter().map(describe_node).collect();
     let clients: Vec<String> =
         picture.clients.iter().map(|client| format!("C{} {}", client.id, client.words)).collect();
@@ -159,7 +158,7 @@ fn programs_are_shown_with_their_ends_their_output_and_their_disks() {
 
     let last = recording.events() - 1;
     assert_eq!(describe_picture(&recording, last), r#"S1 running ["started 2 times"]; S2 exit code 3 []; C1 ended"#);
-    assert_eq!(program::line(&recording, written - 1), "listening");
+    assert_eq!(raftbox_explain::view::recording::printed_line(&recording, written - 1), "listening");
 
     // The inspector lists the starts of a program, but no term.
     let fields = diff::node_fields(recording.last().node(1).unwrap());

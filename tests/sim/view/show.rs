@@ -1,16 +1,15 @@
 //! Formats parts of a [`Recording`] as text. This is the output of the golden files in `tests/scripts/view`, whose
 //! commands are listed in `view.rs`. A parameter `event` is the number of the event after which the state is shown.
 
-use raftbox::event::{Endpoint, Micros, NodeId};
-use raftbox::explain::event_lines::seconds;
-use raftbox::explain::view::diagram::Diagram;
-use raftbox::explain::view::diff::Row;
-use raftbox::explain::view::lane;
-use raftbox::explain::view::marker::Kind;
-use raftbox::explain::view::node::{Node, Vote};
-use raftbox::explain::view::replication::Progress;
-use raftbox::explain::view::why::Why;
-use raftbox::explain::view::{Recording, View};
+use raftbox_event::{Endpoint, Micros, NodeId};
+use raftbox_explain::event_lines::seconds;
+use raftbox_explain::view::diagram::Diagram;
+use raftbox_explain::view::diff::Row;
+use raftbox_explain::view::marker::Kind;
+use raftbox_explain::view::node::{Node, Vote};
+use raftbox_explain::view::replication::Progress;
+use raftbox_explain::view::why::Why;
+use raftbox_explain::view::{Recording, View, lane};
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 

@@ -2,8 +2,9 @@
 //! in its text format.
 
 use crate::header;
-use raftbox::event::units::{Size, Span};
-use raftbox::scenario::plan::{Header, sha256};
+use raftbox_event::units::{Size, Span};
+use raftbox_scenario::compat::stored::Header;
+use raftbox_scenario::plan::sha256;
 
 /// Returns the idle guest below with code for four places: one more import, the start of `wake` and of `buffer`, and
 /// more functions.

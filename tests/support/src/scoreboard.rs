@@ -6,15 +6,16 @@
 
 use crate::accounts::true_account;
 use crate::{on_all_cores, wasmtime, wasmtime_of};
-use raftbox::explain::failure::FailureAccount;
-use raftbox::scenario::Scenario;
-use raftbox::scenario::judgement::{Broken as Violation, EXPECTATION};
-use raftbox::scenario::plan::{Header, Plan, sha256};
-use raftbox::sim::engine::wasmtime::Wasmtime;
-use raftbox::sim::world::turn::Turn;
-use raftbox::tools::hunt::judge;
-use raftbox::tools::shrink::{Shrunk, shrink};
+use raftbox_explain::failure::FailureAccount;
 use raftbox_mutants::{Mutant, all, build, here};
+use raftbox_scenario::compat::released::failures::Broken as Violation;
+use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
+use raftbox_scenario::judgement::EXPECTATION;
+use raftbox_scenario::plan::sha256;
+use raftbox_sim::engine::wasmtime::Wasmtime;
+use raftbox_sim::world::turn::Turn;
+use raftbox_tools::compat::plans::judge;
+use raftbox_tools::compat::shrinking::{Shrunk, shrink};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;

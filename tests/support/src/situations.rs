@@ -4,16 +4,16 @@
 //! change, such as a guest with a planted bug. A guest is a Raft node compiled to WebAssembly.
 
 use crate::{finished, on_all_cores, wasmtime_by, wasmtime_with};
-use raftbox::event::trace::Keep;
-use raftbox::scenario::expectation::Expectation;
-use raftbox::scenario::plan::{Header, Plan, sha256};
-use raftbox::scenario::step::Step;
-use raftbox::scenario::{LIBRARY, Scenario, variants};
-use raftbox::sim::engine::wasmtime::Wasmtime;
-use raftbox::sim::simulation::Simulation;
-use raftbox::sim::world::turn::Turn;
+use raftbox_event::trace::Keep;
 use raftbox_guest_bytes::BYTES;
 use raftbox_mutants::{all, build, here};
+use raftbox_scenario::compat::stored::{Header, Plan, Scenario, Step};
+use raftbox_scenario::expectation::Expectation;
+use raftbox_scenario::plan::sha256;
+use raftbox_scenario::{LIBRARY, variants};
+use raftbox_sim::engine::wasmtime::Wasmtime;
+use raftbox_sim::simulation::Simulation;
+use raftbox_sim::world::turn::Turn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;

@@ -1,7 +1,7 @@
 //! Histories that others recorded have their known verdicts.
 
-use raftbox::check::history::edn;
-use raftbox::check::history::linearizability::{Initial, Options, Verdict, check_from};
+use raftbox_check::history::edn;
+use raftbox_check::history::linearizability::{Initial, Options, Verdict, check_from};
 use std::fs;
 
 #[test]

@@ -123,7 +123,7 @@ fn each_rule_fires_and_names_its_place() {
             run(bug, &format!("{flag} --seeds 0..{} --verbose", if flag == "--faults" { 40 } else { 4 }));
         let fires = |line: &str| line.contains(&format!(": {rule}: S")) && line.ends_with(&format!(" in {function})"));
         assert!(code == 1 && said.lines().any(fires), "{bug}: {said}");
-        assert_ne!(raftbox::check::claim(rule), rule, "the page needs its sentence");
+        assert_ne!(raftbox_check::claim(rule), rule, "the page needs its sentence");
     }
 }
 

@@ -76,7 +76,7 @@ fn edited_programs(count: u64) -> Vec<String> {
     let mut applied = Vec::new();
     let mut programs = Vec::new();
     for step in 0..count {
-        let hash = raftbox::plan::sha256(&step.to_le_bytes());
+        let hash = raftbox_scenario::plan::sha256(&step.to_le_bytes());
         let random = usize::from_str_radix(&hash[..5], 16).unwrap();
         if step % 4 == 3 {
             applied.remove(random % applied.len());

@@ -5,15 +5,16 @@
 //! An `Act` is one intervention, and a `Step` is an act with its time. A trace has *causes*, the inputs that determine
 //! a run, and their *effects*. `Span` counts microseconds.
 
-use raftbox::event::trace::{Keep, causes, difference};
-use raftbox::event::units::Span;
-use raftbox::event::{Alteration, Endpoint, Event, MessageName};
-use raftbox::scenario::plan::Header;
-use raftbox::scenario::step::{
-    Act, Ask, CrashPoint, Jump, Later, Mail, Name, Question, ReadMode, Step, Survive, Sync, Syncs, Target, When,
+use raftbox_event::draw::{Concern, Draw};
+use raftbox_event::trace::{Keep, causes, difference};
+use raftbox_event::units::Span;
+use raftbox_event::{Alteration, Endpoint, Event, MessageName};
+use raftbox_scenario::compat::stored::{Act, Header, Step};
+use raftbox_scenario::step::{
+    Ask, CrashPoint, Jump, Later, Mail, Name, Question, ReadMode, Survive, Sync, Syncs, Target, When,
 };
-use raftbox::sim::draw::{Concern, Draw};
-use raftbox::sim::simulation::{Simulation, replay};
+use raftbox_sim::compat::plans::replay;
+use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::{finished, header, native, run, wasmtime};
 
 /// Generates random interventions for a cluster of five nodes and three clients.

@@ -3,16 +3,16 @@
 //! The default is 20 seeds. `RAFTBOX_SEEDS=2000 cargo test-system campaign::` runs a full campaign. Times are in
 //! microseconds.
 
-use raftbox::check::{Observed, Verdict};
-use raftbox::event::trace::{Digest, Keep};
-use raftbox::event::units::Span;
-use raftbox::event::{Cause, Effect, Endpoint, Event};
-use raftbox::scenario::plan::Header;
-use raftbox::scenario::step::{Act, Ask, Name, Question, Step, Target, When};
-use raftbox::scenario::{Setting, Version};
-use raftbox::sim::simulation::Simulation;
 use raftbox_abi::client::{Attempt, Outcome, Reply};
 use raftbox_abi::note::{Body, Refusal};
+use raftbox_check::{Observed, Verdict};
+use raftbox_event::trace::{Digest, Keep};
+use raftbox_event::units::Span;
+use raftbox_event::{Cause, Effect, Endpoint, Event};
+use raftbox_scenario::compat::stored::{Act, Header, Step};
+use raftbox_scenario::step::{Ask, Name, Question, Target, When};
+use raftbox_scenario::{Setting, Version};
+use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::{header, native, seed_count, wasmtime};
 use std::collections::{BTreeMap, BTreeSet};
 

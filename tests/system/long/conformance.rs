@@ -4,11 +4,12 @@
 //! invalid input, and 3 for no result.
 
 use raftbox::cli::Environment;
-use raftbox::tools::conformance::{Verdict, cases};
 use raftbox_test_support::command::{command, environment, streams};
 use raftbox_test_support::folder::Folder;
 use raftbox_test_support::hostile::{BOOT, HALT, IMPORT, edited};
 use raftbox_test_support::on_all_cores;
+use raftbox_tools::compat::failures::Verdict;
+use raftbox_tools::conformance::cases;
 use std::sync::atomic::AtomicBool;
 
 /// Runs the command in a terminal with this width.
@@ -18,7 +19,7 @@ fn in_terminal(width: usize, args: &[&str]) -> String {
 
 #[test]
 fn the_built_in_node_passes_the_course() {
-    let guest = raftbox::scenario::plan::sha256(raftbox_guest_bytes::BYTES);
+    let guest = raftbox_scenario::plan::sha256(raftbox_guest_bytes::BYTES);
     let cases = cases(&(0..1)).unwrap();
     // Other tests run the reports, the situations and random faults with more seeds.
     let some = cases.iter().filter(|case| case.group == "course");

@@ -8,13 +8,13 @@
 //! chunks. The test crashes the turns of all nodes in the 100 ms after S3 returns. It tries each crash three times: the
 //! unsynced writes are lost, they survive, or the last one is torn.
 
-use raftbox::check::Verdict;
-use raftbox::event::trace::Keep;
-use raftbox::event::units::{Span, Spans};
-use raftbox::event::{Cause, Effect, Endpoint, Event, MessageName, NodeId};
-use raftbox::scenario::Setting;
-use raftbox::scenario::plan::Header;
-use raftbox::scenario::step::{Act, CrashPoint, Step, Survive, Target, When};
+use raftbox_check::Verdict;
+use raftbox_event::trace::Keep;
+use raftbox_event::units::{Span, Spans};
+use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, NodeId};
+use raftbox_scenario::Setting;
+use raftbox_scenario::compat::stored::{Act, Header, Step};
+use raftbox_scenario::step::{CrashPoint, Survive, Target, When};
 use raftbox_test_support::{header, native, run};
 
 /// The start and the end of S3's isolation, in microseconds.

@@ -1,7 +1,7 @@
 //! Tests that a run is fully determined by its recorded inputs: replaying them reproduces every byte.
 
-use raftbox::event::trace::Keep;
-use raftbox::event::units::Span;
+use raftbox_event::trace::Keep;
+use raftbox_event::units::Span;
 use raftbox_test_support::{first_difference, header, native, replayed, run, wasmtime};
 
 #[test]

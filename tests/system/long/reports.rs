@@ -1,9 +1,10 @@
 //! Situations in which other implementations of Raft have failed, and faults that real use has shown: each file of
 //! `host/tools/reports` says what is right, and the built-in node shows it under several seeds.
 
-use raftbox::tools::conformance::{REPORTS, scenario};
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::situations::{assert_met, with_variants};
+use raftbox_tools::compat::plans::scenario;
+use raftbox_tools::conformance::REPORTS;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::ops::Range;

@@ -6,13 +6,14 @@
 //! The arguments of `shrink` are the engine, an optional *reference* (a correct node that should pass the shrunk run),
 //! the run, the property to keep violated (`None` for the first one), and a progress callback.
 
-use raftbox::event::trace::Keep;
-use raftbox::event::units::{Span, Spans};
-use raftbox::scenario::plan::Header;
-use raftbox::scenario::{Recurring, Scenario, Setting};
-use raftbox::tools::hunt::judge;
-use raftbox::tools::shrink::{Shrunk, materialized, shrink, shrink_on, shrink_until, told};
+use raftbox_event::trace::Keep;
+use raftbox_event::units::{Span, Spans};
+use raftbox_scenario::compat::stored::{Header, Scenario};
+use raftbox_scenario::{Recurring, Setting};
 use raftbox_test_support::{first_difference, header, header_of, run, wasmtime};
+use raftbox_tools::compat::plans::judge;
+use raftbox_tools::compat::shrinking::{Shrunk, materialized, shrink, shrink_until, told};
+use raftbox_tools::shrink::shrink_on;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Returns a run of `chaos` with disks that lie: they acknowledge a sync without saving the data.

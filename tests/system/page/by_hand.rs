@@ -12,12 +12,12 @@
 use super::eyes::prefer;
 use super::stage::{Page, with_browser, with_page};
 use super::{digest, short, with_steps};
-use raftbox::event::Endpoint;
-use raftbox::event::trace::Keep;
-use raftbox::scenario::plan::Header;
-use raftbox::scenario::step::{Act, Ask, Name, Question, Step, Target, When};
-use raftbox::tools::share_link::ShareLink;
+use raftbox_event::Endpoint;
+use raftbox_event::trace::Keep;
+use raftbox_scenario::compat::stored::{Act, Header, Step};
+use raftbox_scenario::step::{Ask, Name, Question, Target, When};
 use raftbox_test_support::run;
+use raftbox_tools::share_link::ShareLink;
 use serde_json::{Value, json};
 
 #[test]

@@ -6,14 +6,14 @@
 //! memory. `Span` counts microseconds.
 
 use super::browser::Browser;
-use raftbox::event::trace::{Keep, Trace};
-use raftbox::event::units::{Size, Span};
-use raftbox::event::{Cause, Decision, Event};
-use raftbox::scenario::plan::Header;
-use raftbox::scenario::{LIBRARY, Scenario, step::Step};
-use raftbox::sim::simulation::Record;
-use raftbox::tools::run_file::RunFile;
+use raftbox_event::trace::{Keep, Trace};
+use raftbox_event::units::{Size, Span};
+use raftbox_event::{Cause, Decision, Event};
+use raftbox_scenario::LIBRARY;
+use raftbox_scenario::compat::stored::{Header, Scenario, Step};
+use raftbox_sim::simulation::Record;
 use raftbox_test_support::{header, hostile, run, wasmtime_with, wasmtime_with_budget};
+use raftbox_tools::run_file::RunFile;
 use serde_json::{Value, json};
 
 /// Hands the page's browser to `test`.

@@ -7,13 +7,13 @@
 use super::by_hand::way;
 use super::stage::{Page, with_browser};
 use super::{digest, with_steps};
-use raftbox::event::trace::Keep;
-use raftbox::event::units::Span;
-use raftbox::event::{Endpoint, MessageName};
-use raftbox::scenario::plan::Header;
-use raftbox::scenario::step::{Act, Ask, Jump, Later, Mail, Message, Name, Question, ReadMode, Survive, Syncs, Target};
-use raftbox::tools::share_link::ShareLink;
+use raftbox_event::trace::Keep;
+use raftbox_event::units::Span;
+use raftbox_event::{Endpoint, MessageName};
+use raftbox_scenario::compat::stored::{Act, Header};
+use raftbox_scenario::step::{Ask, Jump, Later, Mail, Message, Name, Question, ReadMode, Survive, Syncs, Target};
 use raftbox_test_support::{header, run};
+use raftbox_tools::share_link::ShareLink;
 use serde_json::json;
 
 /// The input device.

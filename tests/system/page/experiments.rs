@@ -6,8 +6,8 @@
 
 use super::eyes::{axe, prefer, resize, with_axe};
 use super::stage::{Page, with_browser, with_page};
-use raftbox::tools::share_link::ShareLink;
 use raftbox_test_support::command::complete_command;
+use raftbox_tools::share_link::ShareLink;
 use serde_json::{Value, json};
 use std::fs;
 use tempfile::TempDir;

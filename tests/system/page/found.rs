@@ -8,15 +8,15 @@
 use super::guests::usurper;
 use super::read::{Truth, confirm_at};
 use super::stage::{Page, with_any_document, with_page};
-use raftbox::check::Contradiction;
-use raftbox::event::trace::Keep;
-use raftbox::event::units::{Span, Spans};
-use raftbox::scenario::plan::Header;
-use raftbox::scenario::{Recurring, Scenario};
-use raftbox::sim::simulation::Record;
-use raftbox::tools::run_file::RunFile;
+use raftbox_check::Contradiction;
+use raftbox_event::trace::Keep;
+use raftbox_event::units::{Span, Spans};
+use raftbox_scenario::Recurring;
+use raftbox_scenario::compat::stored::{Header, Scenario};
+use raftbox_sim::simulation::Record;
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::{header, recorded, run, wasmtime, wasmtime_of};
+use raftbox_tools::run_file::RunFile;
 use serde_json::json;
 use std::fs;
 use std::path::Path;
@@ -49,7 +49,7 @@ fn senseless() -> (Header, Record, Contradiction) {
 fn first(record: &Record) -> u64 {
     let verdicts = record.checkers.verdicts().into_iter();
     let events = verdicts.filter_map(|(_, verdict)| match verdict {
-        raftbox::check::Verdict::Violated { event, .. } => Some(event),
+        raftbox_check::Verdict::Violated { event, .. } => Some(event),
         _ => None,
     });
     events.min().expect("something is violated")
@@ -132,7 +132,7 @@ fn a_document_of_a_run_by_a_guest_of_ones_own_holds_that_guest() {
         let guest = usurper();
         fs::write(&module, &guest).unwrap();
         let digest = document(&file, &["tour", "--seed", "3", "--guest", module.to_str().unwrap()]);
-        let header = Header { guests: vec![raftbox::scenario::plan::sha256(&guest)], ..header("tour", 3, |_| ()) };
+        let header = Header { guests: vec![raftbox_scenario::plan::sha256(&guest)], ..header("tour", 3, |_| ()) };
         let engine = wasmtime_of(&guest, header.plan.scenario.arena).unwrap();
         let (record, _) = run(engine, &header, Keep::Nothing).unwrap();
         assert_eq!(digest, record.trace.digest().to_string());

@@ -7,15 +7,16 @@
 
 use super::digest;
 use super::stage::with_page;
-use raftbox::check::Verdict;
-use raftbox::event::trace::Keep;
-use raftbox::scenario::plan::{Header, sha256};
-use raftbox::sim::simulation::Record;
-use raftbox::tools::run_file::RunFile;
-use raftbox::tools::share_link::ShareLink;
 use raftbox_abi::Note;
 use raftbox_abi::note::{Body, Role};
+use raftbox_check::Verdict;
+use raftbox_event::trace::Keep;
+use raftbox_scenario::compat::stored::Header;
+use raftbox_scenario::plan::sha256;
+use raftbox_sim::simulation::Record;
 use raftbox_test_support::{header, hostile, run, wasmtime_of};
+use raftbox_tools::run_file::RunFile;
+use raftbox_tools::share_link::ShareLink;
 use serde_json::json;
 use std::fmt::Write as _;
 

@@ -7,7 +7,7 @@
 
 use super::eyes::{axe, prefer, resize, set_size, with_axe};
 use super::stage::{Page, with_browser};
-use raftbox::scenario::lesson::challenge::CHALLENGES;
+use raftbox_scenario::teaching::challenge::CHALLENGES;
 use serde_json::{Value, json};
 
 /// `walk` visits each beat of a lesson with Page Down, and returns the flaws of the layout, each with its beat. `least`

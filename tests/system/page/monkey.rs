@@ -6,12 +6,12 @@
 use super::eyes::set_size;
 use super::stage::{Page, with_browser};
 use super::worlds::sandbox;
-use raftbox::event::Micros;
-use raftbox::explain::view::Recording;
-use raftbox::explain::view::marker::Kind;
-use raftbox::sim::draw::{Concern, Draw};
-use raftbox::tools::share_link::ShareLink;
+use raftbox_event::Micros;
+use raftbox_event::draw::{Concern, Draw};
+use raftbox_explain::view::Recording;
+use raftbox_explain::view::marker::Kind;
 use raftbox_test_support::{header, recorded, seed_count};
+use raftbox_tools::share_link::ShareLink;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

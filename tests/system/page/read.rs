@@ -7,20 +7,20 @@
 
 use super::eyes::prefer;
 use super::stage::{Page, with_browser, with_page};
-use raftbox::event::Micros;
-use raftbox::event::units::Span;
-use raftbox::explain::view::Recording;
-use raftbox::explain::view::entry::NOOP;
-use raftbox::explain::view::film::script::Told;
-use raftbox::explain::view::film::{Film, Speed};
-use raftbox::explain::view::message::Shape;
-use raftbox::explain::view::picture::{Entry, Flight, Member, Node, Picture};
-use raftbox::observe::nodes::State;
-use raftbox::scenario::plan::{Header, Plan};
-use raftbox::scenario::step::{Act, Step, Target, When};
-use raftbox::tools::share_link::ShareLink;
 use raftbox_abi::note::Role;
+use raftbox_event::Micros;
+use raftbox_event::units::Span;
+use raftbox_explain::view::Recording;
+use raftbox_explain::view::entry::NOOP;
+use raftbox_explain::view::film::line::FilmLine as Told;
+use raftbox_explain::view::film::{Film, Speed};
+use raftbox_explain::view::message::Shape;
+use raftbox_explain::view::picture::{Entry, Flight, Member, Node, Picture};
+use raftbox_observe::nodes::State;
+use raftbox_scenario::compat::stored::{Act, Header, Plan, Step};
+use raftbox_scenario::step::{Target, When};
 use raftbox_test_support::{header, recorded};
+use raftbox_tools::share_link::ShareLink;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -372,7 +372,7 @@ fn done(acts: Vec<Act>) -> Header {
 fn nodes_that_crashed_or_paused_and_networks_that_are_split_are_read_as_they_are() {
     with_browser(|page| {
         let node = |number| Target::Node(number);
-        let name = |number| raftbox::scenario::step::Name(raftbox::event::Endpoint::Node(number));
+        let name = |number| raftbox_scenario::step::Name(raftbox_event::Endpoint::Node(number));
         let sides = vec![vec![name(1), name(2)], vec![name(3), name(4), name(5)]];
         let cases = [
             vec![Act::Crash(node(1), None), Act::Pause(node(2)), Act::Cut(vec![name(3)], vec![name(4)])],

@@ -4,9 +4,9 @@
 //! Each release has its own *guest*: the WebAssembly module of its built-in node.
 
 use super::stage::{with_browser, with_page};
-use raftbox::scenario::plan::sha256;
-use raftbox::scenario::release::{RELEASES, Release};
-use raftbox::tools::run_file::RunFile;
+use raftbox_scenario::compat::kept_releases::{RELEASES, Release};
+use raftbox_scenario::plan::sha256;
+use raftbox_tools::run_file::RunFile;
 use std::fs;
 use std::path::PathBuf;
 

@@ -5,11 +5,11 @@
 
 use super::browser::Browser;
 use raftbox::cli::serve::{Server, Site};
-use raftbox::event::trace::Keep;
-use raftbox::event::units::Span;
-use raftbox::scenario::plan::Header;
-use raftbox::tools::run_file::RunFile;
+use raftbox_event::trace::Keep;
+use raftbox_event::units::Span;
+use raftbox_scenario::compat::stored::Header;
 use raftbox_test_support::{header, run};
+use raftbox_tools::run_file::RunFile;
 use serde_json::{Value, json};
 use std::sync::{Arc, Condvar, LazyLock, Mutex, PoisonError};
 

@@ -9,8 +9,8 @@ use super::lessons::at;
 use super::stage::{with_any_document, with_browser};
 use crate::guides::Session;
 use crate::tools::needs_go;
-use raftbox::tools::run_file::RunFile;
 use raftbox_test_support::in_checkout;
+use raftbox_tools::run_file::RunFile;
 use serde_json::{Value, json};
 use std::fs;
 

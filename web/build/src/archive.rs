@@ -1,4 +1,4 @@
-//! Packs files into one archive, which `raftbox::scenario::release::archive` reads.
+//! Packs files into one archive, which `raftbox_scenario::archive` reads.
 //!
 //! The `raftbox` command embeds the web page in this form. An archive is compressed as a whole with Brotli. It has one
 //! line of JSON with the name and the length of each file, and then their contents:

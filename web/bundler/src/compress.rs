@@ -3,7 +3,7 @@
 //! The best compression takes a minute, so the copies are cached in the target folder by the hash of their content.
 
 use crate::{FileSize, Result};
-use raftbox::scenario::release::gzip;
+use raftbox_scenario::gzip;
 use raftbox_web_build::{archive, kept};
 use std::fs;
 use std::path::Path;

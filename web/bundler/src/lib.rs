@@ -26,7 +26,7 @@ pub mod release;
 use anyhow::{Context as _, ensure};
 pub use anyhow::{Error, Result};
 use raftbox::cli::{Environment, page_data};
-use raftbox::scenario::release::gzip;
+use raftbox_scenario::gzip;
 use raftbox_web_build::{broken_nodes, workspace};
 use std::fs;
 use std::path::{Path, PathBuf};

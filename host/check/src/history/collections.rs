@@ -255,7 +255,6 @@ pub(super) fn rewrite(
 
 /// `Operation` is public API, and has no field for its kind of collection. So these methods infer that from the values
 /// that this module wrote.
-#[doc(hidden)]
 impl Operation {
     /// Returns the name that its client used, if it changes a set, a queue or a lock. The second text is the reason to
     /// give if no order can have this operation. It is empty for an addition, which always fits.
@@ -285,7 +284,6 @@ impl Operation {
     }
 
     /// Whether its answer only says that it is done.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_acknowledged(&self) -> bool {
         self.answered.as_ref().is_some_and(|(_, answer)| *answer == Answer::Done || self.on_collection().is_some())

@@ -43,13 +43,11 @@ pub struct Recorded {
 
 impl Recorded {
     /// Wraps the history of a run.
-    #[doc(hidden)]
     #[must_use]
     pub fn of_run(history: History) -> Self {
         Self { history, is_ours: true, ..Self::default() }
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn left_out(&self) -> &LeftOut {
         &self.left_out
@@ -163,7 +161,6 @@ pub fn parse_by_time(text: &str) -> Result<Recorded, Mistake> {
 
 /// Reads the lines of JSON that programs have printed. The web page calls only this reader, so its WebAssembly module
 /// needs no code for the other formats.
-#[doc(hidden)]
 pub fn parse_printed(text: &str) -> Result<Recorded, Mistake> {
     parse_printed_trusting(text, Trust::USUAL)
 }

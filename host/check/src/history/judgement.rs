@@ -91,7 +91,6 @@ pub struct Judgement<'a> {
 impl Recorded {
     /// Whether the history is linearizable without its reads that found no value. Jepsen's checker Knossos lets such a
     /// read match any value of a register.
-    #[doc(hidden)]
     pub fn needs_empty_reads(
         &self,
         found: &Counterexample,
@@ -137,7 +136,6 @@ impl Recorded {
 
     /// Checks each key by its model, and says whether the history shows anything. `given` is the first value of plain
     /// registers, if the user has given one.
-    #[doc(hidden)]
     pub fn judge(&self, given: Option<&Initial>, options: Options, should_stop: &dyn Fn() -> bool) -> Judgement<'_> {
         let history = &self.history;
 

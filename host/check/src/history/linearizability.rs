@@ -19,7 +19,6 @@
 //! | `initial_tests` | the same, with values before the first operation |
 
 mod demand;
-#[doc(hidden)]
 pub mod drawing;
 mod effort;
 mod explanation;
@@ -50,7 +49,6 @@ use raftbox_event::sorted::SharedSort as _;
 use search::{Bounds, Cost, SearchResult};
 
 pub use explanation::explain;
-#[doc(hidden)]
 pub use explanation::in_one_line;
 
 /// Options of the search.
@@ -83,9 +81,8 @@ pub enum Initial {
 /// The verdict on a history.
 ///
 /// ```
-/// # mod raftbox { pub use raftbox_check as check; }
-/// use raftbox::check::history::{Answer, Call, History, Operation};
-/// use raftbox::check::history::linearizability::{Options, Verdict, check};
+/// use raftbox_check::history::{Answer, Call, History, Operation};
+/// use raftbox_check::history::linearizability::{Options, Verdict, check};
 ///
 /// let key = b"x".to_vec();
 /// let put = Call::Put(b"new".to_vec());
@@ -153,9 +150,8 @@ pub fn check(history: &History, options: Options) -> Report {
 /// Checks a history like [`check`], but each key has the value `initial` at first.
 ///
 /// ```
-/// # mod raftbox { pub use raftbox_check as check; }
-/// use raftbox::check::history::{Answer, Call, History, Operation};
-/// use raftbox::check::history::linearizability::{Initial, Options, Verdict, check_from};
+/// use raftbox_check::history::{Answer, Call, History, Operation};
+/// use raftbox_check::history::linearizability::{Initial, Options, Verdict, check_from};
 ///
 /// let (key, seen) = (b"x".to_vec(), Answer::Value(Some(b"0".to_vec())));
 /// let get = Operation { process: 1, key, call: Call::Get, asked: 1, answered: Some((2, seen)) };
@@ -171,7 +167,6 @@ pub fn check_from(history: &History, initial: &Initial, options: Options) -> Rep
 }
 
 /// The result of a check that can end early.
-#[doc(hidden)]
 pub struct Checked {
     pub report: Report,
     /// If the verdict is [`Verdict::Unknown`]: the time up to which the answers of that key are known to be

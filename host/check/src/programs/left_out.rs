@@ -20,7 +20,6 @@ pub struct UnjudgedPart {
 
 impl Programs {
     /// Returns the parts of the run that no checker has judged.
-    #[doc(hidden)]
     #[must_use]
     pub fn left_out(&self) -> Vec<UnjudgedPart> {
         let mut parts = Vec::new();

@@ -19,7 +19,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// The part of a scenario that describes its operator.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OperatorSettings {
     /// Its machine. The programs there can fail.

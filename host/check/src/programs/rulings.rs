@@ -22,7 +22,6 @@ fn is_lack_of_progress(breach: &Breach) -> bool {
 
 impl Programs {
     /// Judges the printed history, if there is one. This search can take long.
-    #[doc(hidden)]
     #[must_use]
     pub fn judge_history(&self) -> Option<JudgedHistory> {
         // A replica with a wrong state is reported already. Its stale answers must not count as a second violation.
@@ -32,7 +31,6 @@ impl Programs {
     }
 
     /// The ruling on each property, with that on the `history` last. Each different failure of a program has its own.
-    #[doc(hidden)]
     #[must_use]
     pub fn rulings(&self, history: Option<&JudgedHistory>) -> Vec<Ruling> {
         let mut rulings = self.exit_rulings();
@@ -145,7 +143,6 @@ impl Programs {
     }
 
     /// The failures so far that do not count.
-    #[doc(hidden)]
     #[must_use]
     pub fn excuses(&self) -> Vec<Excuse> {
         // No event shows a lag, so its excuse is granted only while the ruling is made.
@@ -159,7 +156,6 @@ impl Programs {
     }
 
     /// The running servers that need not catch up, because their membership is unknown or has changed too late.
-    #[doc(hidden)]
     #[must_use]
     pub fn unjudged_members(&self) -> NodeSet {
         let Some(settle_window) = &self.settle_window else { return NodeSet::default() };
@@ -225,7 +221,6 @@ impl Programs {
     }
 
     /// The standstill that would violate liveness if the logs showed that the servers are Raft.
-    #[doc(hidden)]
     #[must_use]
     pub fn unjudged_standstill(&self) -> Option<&Breach> {
         if self.leaders.has_roles || !self.clients.tries_all_servers {

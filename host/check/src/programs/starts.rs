@@ -16,14 +16,12 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// A restarted server that runs for this time counts as one that stays up.
-#[doc(hidden)]
 pub const STABLE: Micros = 5_000_000;
 
 /// The fewest exits that are a crash loop in a run whose faults never end.
 const CRASH_LOOP_EXITS_MIN: usize = 3;
 
 /// The starts and exits of the programs that have the keys `start` or `restart`, or are the setup.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Starts {
     /// The machines that have not started yet. Each has the text of its key `start`, and whether that start waits for a

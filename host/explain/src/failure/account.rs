@@ -35,7 +35,6 @@ pub struct FailureAccount {
     /// The violation.
     pub broken: String,
     /// The faults that were in force at the failure, one text for each kind. The failure need not depend on them.
-    #[doc(hidden)]
     #[serde(default)]
     pub faults: Vec<String>,
     /// The moves that were under way at the failure, each as its name and its sentence.
@@ -46,7 +45,6 @@ pub struct FailureAccount {
     pub chain: Vec<Line>,
     /// The first step that a guest should have taken, if one is missing: the `name` of its duty, the `server`, the
     /// `event` that called for it, the facts as `text`, the `rule`, and the `lesson` about it.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub duty: Option<NamedDuty>,
     /// The violation without its circumstances. It is for the picture, and can change in any release.
@@ -63,29 +61,22 @@ pub struct FailureAccount {
     #[serde(skip)]
     pub(super) samples: Samples,
     /// The command that repeats the run, if it is known.
-    #[doc(hidden)]
     pub command: Option<String>,
     /// The command that opens the run in the debugger, if that can look inside these nodes.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub debugger: Option<String>,
     /// The version of raftbox, and the hash and the compiler of each module.
-    #[doc(hidden)]
     pub versions: Vec<String>,
     /// A note that raftbox cannot identify the wrong step. Otherwise `null`.
-    #[doc(hidden)]
     pub unknown: Option<String>,
     /// The reason why its lines have no places in the source, if the user can change that.
-    #[doc(hidden)]
     pub no_source: Option<String>,
     /// The other properties that the run has violated, the earliest first.
-    #[doc(hidden)]
     pub later: Vec<String>,
     /// Names the bug of a library that came earlier in the run, if there is one. The failure may follow from it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) earlier: Option<String>,
     /// Says whether a client has seen harm, if the violation is a step inside the cluster.
-    #[doc(hidden)]
     pub harm: Option<String>,
     /// For each kind of step that raftbox has asked a server's library for: a sentence with the key that stops it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -104,15 +95,12 @@ pub struct FailureAccount {
     /// The events between which the failure became certain, if that was measured.
     pub certain: Option<String>,
     /// The hints, if the failure is in the lab of a course.
-    #[doc(hidden)]
     #[serde(flatten)]
     pub lab: Option<LabHints>,
     /// The violation with its fields.
-    #[doc(hidden)]
     #[serde(skip)]
     pub breach: Breach,
     /// The server whose faults probably matter. Further runs test whether the failure needs them.
-    #[doc(hidden)]
     #[serde(skip)]
     pub suspect: Option<NodeId>,
     #[serde(skip)]
@@ -227,7 +215,6 @@ pub(super) struct Samples {
 
 impl FailureAccount {
     /// Returns a copy in which `mask` has replaced each text that can quote a program. The commands stay as they are.
-    #[doc(hidden)]
     #[must_use]
     pub fn masked(&self, mask: &dyn Fn(&str) -> String) -> Self {
         let mut copy = self.clone();
@@ -258,7 +245,6 @@ impl FailureAccount {
     }
 
     /// Returns the account of a violation, from lines that the caller has already chosen.
-    #[doc(hidden)]
     #[must_use]
     pub fn of_lines(breach: Breach, promise: &str, chain: Vec<Line>, lab: Option<LabHints>) -> Self {
         let has_wrong_step = chain.iter().any(Line::is_wrong);
@@ -287,7 +273,6 @@ impl FailureAccount {
     }
 
     /// Makes a missing step the whole failure. No violation follows it then, so its picture shows no harm.
-    #[doc(hidden)]
     pub fn end_with_duty(&mut self, duty: NamedDuty) {
         let ending = self.ending.take().filter(|_| self.chain.is_empty());
         self.ending = ending.map(|line| Line { is_harm: false, ..line.labelled("a step is missing") });
@@ -300,7 +285,6 @@ impl FailureAccount {
     }
 
     /// Returns the harm of a wrong step, among the violations of its run: the first later one that a client has seen.
-    #[doc(hidden)]
     #[must_use]
     pub fn harm_of<'a>(breach: &Breach, failures: &'a [Failure]) -> Option<&'a Breach> {
         if !breach.is_wrong_step {
@@ -311,13 +295,11 @@ impl FailureAccount {
     }
 
     /// Ends its picture with a later violation.
-    #[doc(hidden)]
     pub fn end_with(&mut self, harm: &Breach) {
         self.ending = Some(ending_line(harm));
     }
 
     /// Names a library's bug that came earlier among the `failures` of its run. The output explains that one last.
-    #[doc(hidden)]
     pub fn add_earlier_library_bug(&mut self, failures: &[Failure]) {
         let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
         if self.breach.library_bug().is_none()
@@ -329,7 +311,6 @@ impl FailureAccount {
     }
 
     /// Adds the later violations, and the harm that clients saw. `failures` are all those of a run that has clients.
-    #[doc(hidden)]
     pub fn add_sequel(&mut self, failures: &[Failure]) {
         // An earlier violation has an account of its own.
         let is_later =
@@ -366,7 +347,6 @@ impl FailureAccount {
     }
 
     /// Adds the result of its seed with the rules of ext4 for file names. `failures` are those of that run.
-    #[doc(hidden)]
     pub fn add_ext4_trial(&mut self, failures: &[Failure]) {
         // All exits of programs violate the same property, so compare their reasons instead.
         let is_same = |other: &Breach| match self.breach.kind {
@@ -395,14 +375,12 @@ impl FailureAccount {
     }
 
     /// Returns the time at which the violation first showed.
-    #[doc(hidden)]
     #[must_use]
     pub fn shown_at(&self) -> Micros {
         self.chain.iter().find(|line| line.is_harm).map_or(self.breach.at, |line| line.at)
     }
 
     /// Returns the server and the event of the wrong step.
-    #[doc(hidden)]
     #[must_use]
     pub fn blamed(&self) -> Option<(NodeId, EventNumber)> {
         let wrong = self.chain.iter().find(|line| line.is_wrong())?;
@@ -410,7 +388,6 @@ impl FailureAccount {
     }
 
     /// Returns the calls of the wrong step, or else of the harm, the innermost first. An editor marks their lines.
-    #[doc(hidden)]
     #[must_use]
     pub fn marked_stack(&self) -> &[Frame] {
         let wrong_steps = self.chain.iter().filter(|line| line.is_wrong());
@@ -419,7 +396,6 @@ impl FailureAccount {
     }
 
     /// Returns it as one line, with the place that is most probably wrong.
-    #[doc(hidden)]
     #[must_use]
     pub fn summary(&self) -> String {
         let place = self.lab.iter().flat_map(|lab| [&lab.suspect, &lab.place]).find(|place| !place.is_empty());

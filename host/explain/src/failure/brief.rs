@@ -89,7 +89,6 @@ fn numbered_code(excerpt: &Excerpt) -> String {
 
 impl FailureAccount {
     /// Returns the rows that follow from the failing run alone.
-    #[doc(hidden)]
     #[must_use]
     pub fn brief_rows(&self) -> Vec<BriefRow> {
         let mut rows = Vec::new();
@@ -112,7 +111,6 @@ impl FailureAccount {
     }
 
     /// Returns the rows from *trials*: further runs with changed faults.
-    #[doc(hidden)]
     #[must_use]
     pub fn brief_rows_of_trials(&self) -> Vec<BriefRow> {
         let findings = self.findings_of_trials().into_iter();
@@ -120,7 +118,6 @@ impl FailureAccount {
     }
 
     /// Returns the row with the first question for the debugger, if that can look inside the run.
-    #[doc(hidden)]
     #[must_use]
     pub fn brief_row_of_debugger(&self) -> Option<BriefRow> {
         Some(BriefRow::unmarked(RowKind::Finding, "debug", self.first_question()?))

@@ -20,7 +20,6 @@ fn event_inside_server(step: &Line) -> Option<EventNumber> {
 
 impl FailureAccount {
     /// Names the moment of each step. `command` opens this run in the debugger, and takes a question after it.
-    #[doc(hidden)]
     pub fn offer_debugger(&mut self, command: String) {
         for step in &mut self.chain {
             // The debugger ends with the violation.

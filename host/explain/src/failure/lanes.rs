@@ -245,7 +245,6 @@ impl EarlyReply {
 
 impl FailureAccount {
     /// Gives each step its lane, and adds the spans and the messages around the steps.
-    #[doc(hidden)]
     pub fn add_lanes<'a>(
         &mut self,
         scenario: &Scenario,

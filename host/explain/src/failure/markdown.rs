@@ -15,7 +15,6 @@ const FENCE_MIN: usize = 3;
 
 impl FailureAccount {
     /// Returns its report. `picture` is the URL of its picture.
-    #[doc(hidden)]
     #[must_use]
     pub fn markdown(&self, picture: Option<&str>) -> String {
         let mut blocks = vec![REPORT_MARK.into(), format!("### {}", escape(&self.headline)), escape(&self.subtitle())];

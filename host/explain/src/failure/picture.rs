@@ -66,7 +66,6 @@ struct Drawing<'a> {
 
 impl FailureAccount {
     /// Returns its picture. In raftbox's web page it follows the theme, and otherwise it is light.
-    #[doc(hidden)]
     #[must_use]
     pub fn picture(&self, width: u16, is_in_page: bool) -> String {
         self.draw(width, is_in_page, "")
@@ -74,7 +73,6 @@ impl FailureAccount {
 
     /// Returns a light picture that a browser shrinks to its window. The web page cannot use it, because its security
     /// policy forbids inline styles.
-    #[doc(hidden)]
     #[must_use]
     pub fn shrinking_picture(&self, width: u16) -> String {
         self.draw(width, false, " style='max-width:100%;height:auto'")

@@ -116,7 +116,6 @@ fn excerpt_around(frame: &Frame, read_file: &dyn Fn(&str) -> Option<String>) -> 
 
 impl FailureAccount {
     /// Adds the code around each call whose file `read_file` returns.
-    #[doc(hidden)]
     pub fn add_excerpts(&mut self, read_file: &dyn Fn(&str) -> Option<String>) {
         for line in &mut self.chain {
             for source in &mut line.source {
@@ -131,7 +130,6 @@ impl FailureAccount {
 
     /// Returns the call in the user's code that is nearest to the violation: that of the wrong step, or else the last
     /// one. It needs the [excerpts](Self::add_excerpts).
-    #[doc(hidden)]
     #[must_use]
     pub fn nearest_call(&self) -> Option<&Frame> {
         let lines_with_code = self.chain.iter().filter(|line| line.excerpt.is_some());
@@ -167,7 +165,6 @@ impl FailureAccount {
     }
 
     /// Adds the wanted stacks: those of the actions, and those of waiting threads if the cluster makes no progress.
-    #[doc(hidden)]
     pub fn add_stacks(&mut self, wanted: &WantedStacks, sources: &Sources) {
         // `samples` names two moments at which the blocked threads of each server are compared. Among equally unusual
         // waits, those of `suspect`, the server that is blamed for the failure, come first.

@@ -121,7 +121,6 @@ impl FailureAccount {
     }
 
     /// Returns the lines that follow from the failing run alone.
-    #[doc(hidden)]
     #[must_use]
     pub fn rows_of_run(&self) -> Vec<(String, char, String)> {
         let Self { property, promise, .. } = self;
@@ -156,7 +155,6 @@ impl FailureAccount {
     }
 
     /// Returns the lines that need trials.
-    #[doc(hidden)]
     #[must_use]
     pub fn rows_of_trials(&self) -> Vec<(String, char, String)> {
         let mut rows: Vec<_> =

@@ -39,7 +39,6 @@ pub struct Entry {
 
 impl Entry {
     /// Returns the number of its event.
-    #[doc(hidden)]
     #[inline]
     #[must_use]
     pub fn event_number(&self) -> EventNumber {

@@ -90,7 +90,6 @@ impl Ticks {
     }
 
     /// The violations, in order.
-    #[doc(hidden)]
     pub fn violations(&self) -> &[Breach] {
         &self.violations
     }

@@ -157,7 +157,6 @@ impl Message {
     }
 
     /// Whether it has a flag, such as `granted`.
-    #[doc(hidden)]
     #[must_use]
     pub fn has(&self, flag: &str) -> bool {
         self.words.split(' ').any(|word| word == flag)
@@ -314,7 +313,6 @@ impl Messages {
     }
 
     /// The kind of one of these messages in a picture.
-    #[doc(hidden)]
     #[must_use]
     pub fn shape(&self, message: &Message) -> Shape {
         match self.decoded.get(&message.sent.event) {

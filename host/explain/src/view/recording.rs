@@ -72,7 +72,6 @@ pub struct Recording {
 impl Recording {
     /// A recording of a run of this scenario, before its first event.
     #[must_use]
-    #[doc(hidden)]
     pub fn of(scenario: &Scenario) -> Self {
         let start = View::of(scenario);
         Self {
@@ -195,13 +194,11 @@ impl Recording {
     }
 
     /// Adds a marker for each violated property.
-    #[doc(hidden)]
     pub fn mark_violations(&mut self, rulings: &[Ruling]) {
         self.tables.ticks.judge(rulings);
     }
 
     /// Adds the story and the history of this run, and a marker for each violation.
-    #[doc(hidden)]
     pub fn add_judged(&mut self, run: &JudgedRun) {
         self.story.clone_from(&run.story);
         self.narration.clone_from(&run.narration);

@@ -41,7 +41,6 @@ const SNAPSHOT: &str = "snapshot";
 pub const TERM: &str = "term";
 
 /// The keys of the rules for changes of the members, each with the kind of membership that its line reports.
-#[doc(hidden)]
 pub const STANDINGS: [(&str, Standing); 3] = [
     // `{node}` has become a voter. Without `{node}`, the rules `voter`, `learner` and `removed` are about the server
     // that prints the line.
@@ -52,7 +51,6 @@ pub const STANDINGS: [(&str, Standing); 3] = [
     ("removed", Standing::Removed),
 ];
 /// The keys of [`KEYS`] and of [`STANDINGS`].
-#[doc(hidden)]
 pub const ALL_KEYS: [&str; 6] = [APPLIED, SNAPSHOT, TERM, STANDINGS[0].0, STANDINGS[1].0, STANDINGS[2].0];
 
 /// The lines with which etcd, raft-rs and hashicorp/raft report a snapshot from the leader.
@@ -83,7 +81,6 @@ pub enum Report {
     /// The server has installed a snapshot of another one.
     Snapshot,
     /// A server has become a voter or a learner, or was removed. Without a name, it is the server that prints the line.
-    #[doc(hidden)]
     Member { name: Option<String>, standing: Standing },
 }
 
@@ -207,7 +204,6 @@ impl Progress {
     }
 
     /// Returns each rule of the cluster file with its key, and whether a line has matched it.
-    #[doc(hidden)]
     pub fn rule_usage(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
         self.rules.iter().map(|rule| (rule.key, rule.pattern.as_str(), rule.has_matched))
     }
@@ -249,7 +245,6 @@ impl Progress {
     }
 
     /// Records the restart of a server. Its next report counts even if the index is lower than before.
-    #[doc(hidden)]
     pub fn restart(&mut self, node: NodeId) {
         for applied in self.applied_in_each_group(node) {
             applied.has_restarted = true;
@@ -257,7 +252,6 @@ impl Progress {
     }
 
     /// Forgets the progress of a server, because a new one is installed on its machine. The goal stays.
-    #[doc(hidden)]
     pub fn forget(&mut self, node: NodeId) {
         self.states.remove(&node);
         for applied in self.applied_in_each_group(node) {
@@ -341,7 +335,6 @@ impl Progress {
     /// Returns each server that has printed no applied entry for a `{group}` although a peer has, with that group.
     ///
     /// Such a server does not count as lagging, because it may not belong to that group.
-    #[doc(hidden)]
     #[must_use]
     pub fn absent_from_groups(&self) -> BTreeSet<(NodeId, &str)> {
         let mut absent = BTreeSet::new();

@@ -41,7 +41,6 @@ use wasmparser::{FunctionBody, Operator, Parser};
 type LowerResult<T = ()> = Result<T, Error<&'static str>>;
 
 /// The sources of the rewrite, for the keys of cached results.
-#[doc(hidden)]
 pub const LOWERING: &str = concat!(
     include_str!("../rewrite.rs"),
     include_str!("line_tables.rs"),
@@ -334,7 +333,6 @@ fn rewrite(
 ///
 /// # Errors
 /// If it has an instruction that Rust does not use.
-#[doc(hidden)]
 pub fn lower(bytes: &[u8], workspace: &Workspace) -> Result<Vec<u8>, ProgramError> {
     lower_for_debugger(bytes, workspace, None, &mut BTreeMap::new())
 }

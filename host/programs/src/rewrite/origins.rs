@@ -57,7 +57,6 @@ const QUIET_FILES: [&str; 9] = [
 ];
 
 /// The packages that the user works on.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Workspace {
     /// Its folder.

@@ -104,7 +104,6 @@ impl Release {
     /// Returns a scenario as this release has it: the built-in scenario of the same name in this release, with the
     /// changes that `scenario` makes to today's. A user's own scenario gets the profile of this release instead.
     /// Returns `None` if this release cannot read the result. `today` has the texts of this version.
-    #[doc(hidden)]
     pub fn version_from(&self, today: Library<'_>, scenario: &Scenario) -> Option<Scenario> {
         let profile = Some(&*scenario.profile);
         let texts = self.texts();
@@ -122,7 +121,6 @@ impl Release {
     }
 
     /// The SHA-256 of its guests for a scenario, in the order of [`Scenario::guests`]. `None` if it lacks one of them.
-    #[doc(hidden)]
     #[must_use]
     pub fn guest_hashes(&self, scenario: &Scenario) -> Option<Vec<String>> {
         let guests = self.texts().guests;
@@ -142,7 +140,6 @@ impl Release {
 
     /// All of its guests, each with its name.
     #[cfg(feature = "archive")]
-    #[doc(hidden)]
     #[must_use]
     pub fn guests(&self) -> Vec<(String, Vec<u8>)> {
         archive::unpack(packed_guests(self.version)).expect("the guests of a release are whole")
@@ -212,7 +209,6 @@ impl Texts {
     }
 
     /// Calls a function with these texts as a library.
-    #[doc(hidden)]
     pub fn with<T>(&self, what: impl FnOnce(Library<'_>) -> T) -> T {
         let scenarios: Vec<(&str, &str)> = self.scenarios.iter().map(|(name, text)| (&**name, &**text)).collect();
         let profiles: Vec<(&str, &str)> = self.profiles.iter().map(|(name, text)| (&**name, &**text)).collect();

@@ -188,7 +188,6 @@ fn run_name(lesson: &str, variant: Option<&String>) -> String {
 
 impl Goal {
     /// Returns [`by`](Self::by), converted from the released type of steps to the one that raftbox works on.
-    #[doc(hidden)]
     #[must_use]
     pub fn steps(&self) -> Vec<crate::step::Step> {
         stored::load_steps(&self.by)

@@ -157,7 +157,6 @@ impl Facts {
 
     /// Looks for the lines, the reports and the rare moments of programs that these facts ask for.
     #[must_use]
-    #[doc(hidden)]
     pub fn reading<'a>(mut self, facts: impl Iterator<Item = &'a Fact>) -> Self {
         for fact in facts {
             if fact.relation == Relation::DoesRare {
@@ -178,19 +177,16 @@ impl Facts {
     }
 
     /// Reads the state of programs from their logs.
-    #[doc(hidden)]
     pub fn with_logs(self, logs: Option<Logs>) -> Self {
         Self { logs, ..self }
     }
 
     /// Sets the machines of the main Raft group of programs.
-    #[doc(hidden)]
     pub fn with_group(self, group: NodeSet) -> Self {
         Self { group, ..self }
     }
 
     /// The node that last became the leader.
-    #[doc(hidden)]
     pub fn elected(&self) -> Option<NodeId> {
         self.elected
     }
@@ -376,7 +372,6 @@ impl Facts {
 
     /// Forgets the lines, reports and rare actions of the last turn, so that facts such as `S1 prints ready` become
     /// false.
-    #[doc(hidden)]
     pub fn end_turn(&mut self) {
         for watched in &mut self.watched_texts {
             watched.just_printed_by = None;
@@ -498,7 +493,6 @@ impl Facts {
     }
 
     /// Sets the nodes that steps call `leader` and `crashed`.
-    #[doc(hidden)]
     #[inline]
     pub fn decide(&mut self, leader: NodeId, crashed: NodeId) {
         self.leader_alias = leader;
@@ -507,7 +501,6 @@ impl Facts {
 
     /// The server that steps call `follower`: the next voter of its group after the leader, from the last one back to
     /// S1.
-    #[doc(hidden)]
     #[must_use]
     pub fn follower(&self) -> NodeId {
         let voters = self.roster.those(self.group, Server::votes);
@@ -548,14 +541,12 @@ impl Facts {
     }
 
     /// The total time without a leader from the first election to a moment after the last event.
-    #[doc(hidden)]
     #[must_use]
     pub fn leaderless_until(&self, at: Micros) -> Micros {
         self.leaderless_before + self.leaderless_since.map_or(0, |since| at - since)
     }
 
     /// Whether any node has the role of the leader.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_leader(&self) -> bool {
         self.elections > 0 && self.leaderless_since.is_none()

@@ -75,7 +75,6 @@ pub struct Admin {
 
 impl Admin {
     /// Returns the name of a request in reports: its first two words, or all if another request begins with those.
-    #[doc(hidden)]
     pub fn name<'a>(request: &str, mut all_requests: impl Iterator<Item = &'a str>) -> String {
         let short_name = first_words(request, 2);
         let is_ambiguous = all_requests.any(|other| other != request && first_words(other, 2) == short_name);

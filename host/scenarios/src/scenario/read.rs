@@ -27,7 +27,6 @@ pub(crate) fn merge_tables(under: &mut toml::Table, over: &toml::Table) {
 }
 
 /// Removes the values from a table that are equal in another table.
-#[doc(hidden)]
 pub fn strip(table: &mut toml::Table, base: &toml::Table) {
     table.retain(|key, value| match (value, base.get(key)) {
         (toml::Value::Table(table), Some(toml::Value::Table(base))) => {
@@ -41,7 +40,6 @@ pub fn strip(table: &mut toml::Table, base: &toml::Table) {
 
 /// Whether the keys of a scenario can be read without taking a required field of a fault from its profile. Releases up
 /// to 0.1.6 read only such keys.
-#[doc(hidden)]
 #[must_use]
 pub fn has_all_required_fields(keys: &toml::Table) -> bool {
     let mut without_switches = keys.clone();

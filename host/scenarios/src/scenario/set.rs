@@ -18,7 +18,6 @@ impl Scenario {
     ///
     /// # Errors
     /// If there is no such key, if it takes another kind of value, or if it has no effect in this scenario.
-    #[doc(hidden)]
     pub fn set_key(&mut self, path: &str, text: &str) -> Result<(), String> {
         let (table, key) = path.split_once('.').unwrap_or((path, ""));
         let value = match table {

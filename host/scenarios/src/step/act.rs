@@ -232,7 +232,6 @@ pub enum Question {
 }
 
 /// The read modes.
-#[doc(hidden)]
 pub const READ_MODES: [ReadMode; 4] = [ReadMode::Log, ReadMode::Index, ReadMode::Lease, ReadMode::Local];
 
 /// The longest key or value in a request.
@@ -322,7 +321,6 @@ impl Ask {
 
 impl Act {
     /// The fact that the step expects, now or after the client's answer.
-    #[doc(hidden)]
     pub fn expects(&self) -> Option<Fact> {
         match self {
             Self::Expect(fact) => Some(fact.clone()),
@@ -332,7 +330,6 @@ impl Act {
     }
 
     /// The node whose machine the step acts on, if it is one.
-    #[doc(hidden)]
     pub fn target(&self) -> Option<Target> {
         match *self {
             Self::Crash(node, _)
@@ -354,7 +351,6 @@ impl Act {
     }
 
     /// Whether the operator performs it, in a cluster of programs.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_for_operator(&self) -> bool {
         matches!(self, Self::Operate(_) | Self::Request(_, Ask { what: Question::Members { .. }, .. }, _))
@@ -362,7 +358,6 @@ impl Act {
 
     /// Returns the machines that a task of the operator or a change of members names. An alias such as `leader` is left
     /// out.
-    #[doc(hidden)]
     #[must_use]
     pub fn operated(&self) -> Vec<NodeId> {
         match self {
@@ -549,7 +544,6 @@ fn check_message(message: &MessageName, nodes: NodeId, clients: u32) -> Result<(
 }
 
 /// Each pair of different groups, in both directions: a partition cuts the links between them.
-#[doc(hidden)]
 pub fn separated(groups: &[Vec<Name>]) -> impl Iterator<Item = (&Vec<Name>, &Vec<Name>)> {
     let others = |number: usize| groups[..number].iter().chain(&groups[number + 1..]);
     groups.iter().enumerate().flat_map(move |(number, group)| others(number).map(move |other| (group, other)))
@@ -558,7 +552,6 @@ pub fn separated(groups: &[Vec<Name>]) -> impl Iterator<Item = (&Vec<Name>, &Vec
 /// Returns the two groups of the step `isolate`: the node `first` with the next `with` ones, and all others.
 ///
 /// The count wraps around. Of five nodes, `first = 5` and `with = 1` isolate S5 and S1.
-#[doc(hidden)]
 pub fn isolated(first: NodeId, with: u32, nodes: NodeId) -> [Vec<Name>; 2] {
     let is_isolated = |node: &NodeId| (node + nodes - first) % nodes <= with;
     let (inside, outside): (Vec<_>, Vec<_>) = (1..=nodes).partition(is_isolated);

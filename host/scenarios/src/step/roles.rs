@@ -70,7 +70,6 @@ impl Act {
     /// Returns the act with these servers in place of the roles in its links, and in the successor of a transfer.
     ///
     /// A role in the key `node` stays. The scheduler resolves it like `leader` and `crashed`.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_roles(&self, leader: NodeId, follower: NodeId) -> Self {
         let resolve = |node: &mut NodeId| match *node {
@@ -103,7 +102,6 @@ impl Act {
     }
 
     /// Whether it names a server by a role that only programs have.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_role(&self) -> bool {
         let target = match self {

@@ -31,7 +31,6 @@ mod watchdog_tests;
 mod witness;
 
 pub use compile::{Compiled, Options};
-#[doc(hidden)]
 pub use {
     probes::{GuestProbe, PROBE_IMPORT, TakeProbe},
     witness::{GO_REGISTERS, Paused, Unwinder, Witness, current_frames},
@@ -229,7 +228,6 @@ impl Wasmtime<Turn> {
     ///
     /// # Errors
     /// If the engine failed.
-    #[doc(hidden)]
     pub fn stacks(compiled: &Compiled, unwinders: &[Option<Unwinder>], wanted: &Wanted<'_>) -> Result<Found, Abort> {
         let stacks = Stacks::default();
         let witness =

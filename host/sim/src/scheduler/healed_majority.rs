@@ -186,7 +186,6 @@ const FATES: [Fate; 6] = [Fate::Left, Fate::Down, Fate::Paused, Fate::Deaf, Fate
 
 impl Fate {
     /// Whether this fate needs a kind of fault that is switched off. The node then keeps its current faults instead.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_switched_off(self, faults: &Faults) -> bool {
         let needed_kinds: &[FaultKind] = match self {

@@ -48,7 +48,6 @@ impl Record {
     }
 
     /// Judges the events of a saved run, without running it.
-    #[doc(hidden)]
     pub fn from_events<'a>(
         header: &Header,
         identity: &[u8],
@@ -177,7 +176,6 @@ impl Record {
     }
 
     /// Returns the ruling on each property. The ruling on a trap includes the trap's reason, which is in no event.
-    #[doc(hidden)]
     #[must_use]
     pub fn rulings(&self) -> Vec<Ruling> {
         let mut rulings = self.checkers.rulings();

@@ -60,7 +60,6 @@ pub fn world_after<E: Engine<Turn>>(
 }
 
 /// One step of a recorded run.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct RecordedStep<'a> {
     /// The number of its first event, which is its cause.
@@ -98,7 +97,6 @@ impl<'a> RecordedStep<'a> {
 ///
 /// # Errors
 /// If the engine failed.
-#[doc(hidden)]
 pub fn world_for_events<'a, E: Engine<Turn>>(
     engine: Rc<E>,
     header: &Header,

@@ -125,7 +125,6 @@ pub struct Metadata {
     /// Whether a fault has changed or moved the disk.
     pub had_fault: bool,
     /// The names and the data that the next boot must find.
-    #[doc(hidden)]
     pub promises: Promises,
 }
 

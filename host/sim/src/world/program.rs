@@ -41,7 +41,6 @@ pub enum Written {
     Full,
 }
 
-#[doc(hidden)]
 impl Turn {
     /// Lets the injector decide the fault of a disk operation. Returns the offset at which a write lands, or the
     /// failure. A truncation has no `write_offset`, and gets 0.

@@ -386,7 +386,6 @@ impl Turn {
     }
 
     /// Records that a program has reached a limit, as a line of its output. No limit applies to this line.
-    #[doc(hidden)]
     pub fn record_limit(&mut self, limit: MachineLimit) {
         let node = self.node();
         let line = HostLine::Limit(limit).to_string();
@@ -436,7 +435,6 @@ impl Turn {
 
     /// Whether a fault has filled the disk. If so, it records a failed disk operation, so that a replay gets the same
     /// answer.
-    #[doc(hidden)]
     pub fn finds_disk_full(&mut self) -> bool {
         let site = self.site(self.counts.disk_operations);
         self.decider.is_full(site) && self.decide_disk_fault(None).is_some()

@@ -127,7 +127,6 @@ impl RunNames {
 impl Before {
     /// Does the same as [`named`](Self::named) for a run of programs, which release 0.1.2 named by a hash of
     /// `old_description`.
-    #[doc(hidden)]
     pub fn read_for_programs(text: &str, name: &str, old_description: &str) -> Result<Self, usize> {
         let old_name = sha256(old_description.as_bytes())[..32].to_owned();
         let mut names = RunNames::new(name);

@@ -40,7 +40,6 @@ pub struct Cause {
 }
 
 /// The kind of thing that a search runs.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Tested {

@@ -55,14 +55,12 @@ pub fn name(header: &Header) -> String {
 }
 
 /// Returns the name of a run from its plan and its modules.
-#[doc(hidden)]
 #[must_use]
 pub fn name_of(plan: &[u8], modules: &str) -> String {
     format!("{}-{}", short_hash(plan), short_hash(modules.as_bytes()))
 }
 
 /// Returns a hash as a ledger stores it.
-#[doc(hidden)]
 #[must_use]
 pub fn short_hash(bytes: &[u8]) -> String {
     sha256(bytes)[..HASH_DIGITS].to_owned()
@@ -72,7 +70,6 @@ pub fn short_hash(bytes: &[u8]) -> String {
 ///
 /// These are the scenario's expectations, the faults and checks that it demands, and the sources of its `files`. The
 /// steps count too, because they can expect facts and answers.
-#[doc(hidden)]
 #[must_use]
 pub fn variant_hash(scenario: &Scenario, demanded: &Scope) -> String {
     let files = Vec::from_iter(scenario.programs().map(|(_, program)| &program.files));
@@ -163,7 +160,6 @@ impl Before {
     ///
     /// # Errors
     /// The number, from 1, of the first line that is not an entry.
-    #[doc(hidden)]
     pub fn read_for_header(text: &str, header: &Header) -> Result<Self, usize> {
         Self::read_for_names(text, &RunNames::in_all_releases(header, Library::CURRENT))
     }

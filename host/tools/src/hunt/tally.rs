@@ -62,13 +62,10 @@ pub struct Tally {
     /// them.
     pub ignored: BTreeMap<u32, (u64, String)>,
     /// For a test: the call sites that its seeds have reached and interrupted.
-    #[doc(hidden)]
     pub coverage: Coverage,
     /// The [scope](Self::scope) without the assertions.
-    #[doc(hidden)]
     pub recorded: Scope,
     /// For a cluster: the measurement of each seed.
-    #[doc(hidden)]
     pub measurements: BTreeMap<u64, Measurement>,
 }
 
@@ -188,7 +185,6 @@ const LOG_RULE_PREFIX: &str = "`log.";
 
 impl Tally {
     /// Creates the counts of a plan before its first event.
-    #[doc(hidden)]
     #[must_use]
     pub fn for_plan(plan: &Plan) -> Self {
         let mut tally = Self::default();
@@ -244,7 +240,6 @@ impl Tally {
 
     /// Counts an event more quickly. The counts are complete only after [`finish`](Self::finish).
     #[inline]
-    #[doc(hidden)]
     pub fn observe_without_flush(&mut self, observed: &Observed<'_>) {
         self.counter.observe(observed);
         let Some(note) = observed.note else { return };
@@ -267,7 +262,6 @@ impl Tally {
 
     /// Completes the counts and the scope of a run. `rulings` has the result of each property. A replay has no
     /// `script`.
-    #[doc(hidden)]
     pub fn conclude(&mut self, plan: &Plan, checkers: &Checkers, rulings: &[Ruling], script: Option<&ScriptResults>) {
         self.recorded = Scope::from_rulings(plan, rulings, &checkers.excuses());
         // The disabled properties only limit what a pass means. So they are not listed if the run has a violation that
@@ -301,7 +295,6 @@ impl Tally {
     }
 
     /// Returns the scope of the runs.
-    #[doc(hidden)]
     #[must_use]
     pub fn scope(&self) -> Scope {
         let mut scope = self.recorded.clone();

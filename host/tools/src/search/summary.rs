@@ -90,22 +90,16 @@ pub struct Summary {
     /// The numbers of faults and other events in all seeds.
     pub tally: Tally,
     /// The description of the search.
-    #[doc(hidden)]
     pub about: About,
     /// The number of events in all seeds that ran.
-    #[doc(hidden)]
     pub events: u64,
     /// The seeds that failed before and pass now.
-    #[doc(hidden)]
     pub mended: BTreeSet<u64>,
     /// The real time since the start of the search.
-    #[doc(hidden)]
     pub wall: Duration,
     /// The reason why the search stopped early, if it did.
-    #[doc(hidden)]
     pub stopped: Option<Stop>,
     /// The same as `failed`, with all fields.
-    #[doc(hidden)]
     pub failures: BTreeMap<u64, Vec<Failure>>,
     /// The counts of the seeds that a ledger has as passed, and that did not run again.
     pub(super) skipped: Tally,
@@ -121,7 +115,6 @@ impl Summary {
     }
 
     /// Returns the summary of a complete search of `seeds` seeds, of which only the failures are known.
-    #[doc(hidden)]
     pub fn from_failures(about: About, seeds: u64, failed: impl IntoIterator<Item = (u64, Vec<Failure>)>) -> Self {
         let mut summary = Self { seeds, ..Self::new(about, seeds) };
         for (seed, failures) in BTreeMap::from_iter(failed) {
@@ -141,7 +134,6 @@ impl Summary {
 
     /// Adds the outcome that a seed had before the search, if it has a violation and a signal has kept it from running
     /// again.
-    #[doc(hidden)]
     pub fn keep_violation_of_interrupted_seed(&mut self, outcome: &Outcome) {
         let is_missing = self.stopped == Some(Stop::Interrupted) && !self.failures.contains_key(&outcome.seed);
         if is_missing && outcome.failures.iter().any(Failure::is_violation) {
@@ -165,21 +157,18 @@ impl Summary {
     }
 
     /// Returns the number of seeds that a ledger has as passed, and that did not run again.
-    #[doc(hidden)]
     #[must_use]
     pub fn skipped_seeds(&self) -> u64 {
         self.skipped.runs
     }
 
     /// Returns the number of seeds that have neither passed nor violated anything.
-    #[doc(hidden)]
     #[must_use]
     pub fn undecided_seeds(&self) -> usize {
         self.failures.values().filter(|failures| !failures.iter().any(Failure::is_violation)).count()
     }
 
     /// Returns the scope of all seeds, also of those that were skipped.
-    #[doc(hidden)]
     #[must_use]
     pub fn scope(&self) -> Scope {
         let mut tally = self.skipped.clone();
@@ -201,7 +190,6 @@ impl Summary {
     }
 
     /// Returns the measurements of all seeds, also of those that were skipped.
-    #[doc(hidden)]
     #[must_use]
     pub fn series(&self) -> Series {
         let About { name, flags, compared, command, .. } = &self.about;
@@ -221,7 +209,6 @@ impl Summary {
     }
 
     /// Returns how the search has ended.
-    #[doc(hidden)]
     #[must_use]
     pub fn conclusion(&self) -> Conclusion {
         match self.about.build {
@@ -244,7 +231,6 @@ impl Summary {
 
     /// Returns the different causes of the failures, each with its shortest run. The commonest one comes first.
     #[must_use]
-    #[doc(hidden)]
     pub fn causes_by_frequency(&self) -> Vec<&Cause> {
         // The user cannot fix a library's bug, and an undecided property is no violation. So they come last, however
         // common they are.
@@ -257,7 +243,6 @@ impl Summary {
 
     /// Returns the same causes, the one with the shortest run first. JSON has them in this order.
     #[must_use]
-    #[doc(hidden)]
     pub fn causes_by_run_length(&self) -> Vec<&Cause> {
         self.causes.shortest_first()
     }

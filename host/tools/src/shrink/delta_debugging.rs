@@ -15,7 +15,6 @@
 use std::ops::Range;
 
 /// Returns a copy of a list without one chunk.
-#[doc(hidden)]
 #[must_use]
 pub fn without<T: Clone>(items: &[T], chunk: &Range<usize>) -> Vec<T> {
     [&items[..chunk.start], &items[chunk.end..]].concat()
@@ -25,7 +24,6 @@ pub fn without<T: Clone>(items: &[T], chunk: &Range<usize>) -> Vec<T> {
 ///
 /// `first_removable` returns the index of the first chunk [without] which the failure stays. It gets all remaining
 /// chunks of a pass, so that it can try several at once.
-#[doc(hidden)]
 pub fn minimize<T: Clone, E>(
     items: &mut Vec<T>,
     mut first_removable: impl FnMut(&[T], &[Range<usize>]) -> Result<Option<usize>, E>,

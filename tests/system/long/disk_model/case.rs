@@ -3,7 +3,7 @@
 //! A [`Case`] is a list of boots, and each boot is a list of file system calls. The cases are tiny, so that calls often
 //! collide: there are four files, three descriptors, two memory mappings, and six observed bytes in each file.
 
-use raftbox::event::draw::{Concern, Draw};
+use raftbox_event::draw::{Concern, Draw};
 use std::ops::Range;
 
 /// Four files, and then their two folders. The paths are relative to [`Case::home`].

@@ -6,15 +6,14 @@
 use super::case::{Boot, Call, Case, DISK, PATHS};
 use super::model::{Findings, Model, Outcome};
 use super::program::{self, PAUSE, PROGRAM};
-use raftbox::event::trace::Keep;
-use raftbox::event::{Cause, Effect, Event};
-use raftbox::observe::unsynced::{Unsynced, follow};
-use raftbox::scenario::Scenario;
-use raftbox::scenario::plan::{Header, Plan};
-use raftbox::sim::engine::programs::{Kind, Programs};
-use raftbox::sim::simulation::Simulation;
+use raftbox_event::trace::Keep;
+use raftbox_event::{Cause, Effect, Event};
+use raftbox_observe::unsynced::{Unsynced, follow};
 use raftbox_programs::Settings;
 use raftbox_programs::compat::Version;
+use raftbox_programs::engine::{Kind, Programs};
+use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
+use raftbox_sim::simulation::Simulation;
 use std::rc::Rc;
 
 /// Returns the calls of each boot, with one more boot at the end. Each begins by reading all paths and the free space,

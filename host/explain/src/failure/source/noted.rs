@@ -13,7 +13,6 @@ use raftbox_observe::source::{Sources, Stack};
 
 impl FailureAccount {
     /// Adds the stacks that the nodes have noted. Returns `false`, and changes nothing, if the run has no such notes.
-    #[doc(hidden)]
     pub fn add_noted_sources<'a, I: Iterator<Item = (Micros, Event<'a>)>>(&mut self, events: &dyn Fn() -> I) -> bool {
         let is_source_note =
             |event| matches!(event, Event::Effect(Effect::Note { kind: source::LOCATION | source::ERROR, .. }));

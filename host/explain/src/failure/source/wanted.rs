@@ -123,7 +123,6 @@ impl FailureAccount {
     }
 
     /// Returns the events whose stacks it needs. `events` returns those of its run.
-    #[doc(hidden)]
     #[must_use]
     pub fn wanted_stacks<'a, I: Iterator<Item = (Micros, Event<'a>)>>(&self, events: &dyn Fn() -> I) -> WantedStacks {
         use ActionKind::{Answer, Log, Note, Send, Step, Sync, Write};

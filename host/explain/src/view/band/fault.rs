@@ -40,7 +40,6 @@ impl Fault {
     }
 
     /// Its name without its node, for a drawing that has a line for each node.
-    #[doc(hidden)]
     #[must_use]
     pub fn label(&self) -> String {
         match self {

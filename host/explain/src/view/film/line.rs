@@ -58,7 +58,6 @@ impl FilmLine {
     }
 
     /// Whether it reports a violation.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_violation(&self) -> bool {
         self.kind == kind::VIOLATION

@@ -164,14 +164,12 @@ impl Scenario {
 impl stored::Scenario {
     /// Returns the open form of a scenario that has passed its [check](Self::check). It leaves out values that the
     /// check refuses.
-    #[doc(hidden)]
     #[must_use]
     pub fn load(&self) -> Scenario {
         self.load_noting_mistakes(&mut Vec::new())
     }
 
     /// Checks a scenario from outside, and returns its open form.
-    #[doc(hidden)]
     pub fn load_checked(&self) -> Result<Scenario, WrongKey> {
         let mut mistakes = Vec::new();
         let scenario = self.load_noting_mistakes(&mut mistakes);
@@ -327,7 +325,6 @@ macro_rules! common_variants {
 
         impl stored::Act {
             /// Returns the open form.
-            #[doc(hidden)]
             #[must_use]
             pub fn load(&self) -> Act {
                 match self.clone() {
@@ -372,7 +369,6 @@ impl Step {
 
 impl stored::Step {
     /// Returns the open form.
-    #[doc(hidden)]
     #[must_use]
     pub fn load(&self) -> Step {
         Step { when: self.when.clone(), act: self.act.load() }
@@ -393,7 +389,6 @@ impl Plan {
 
 impl stored::Plan {
     /// Returns the open form.
-    #[doc(hidden)]
     #[must_use]
     pub fn load(&self) -> Plan {
         Plan { scenario: self.scenario.load(), seed: self.seed, interventions: load_steps(&self.interventions) }
@@ -410,7 +405,6 @@ impl Header {
 
 impl stored::Header {
     /// Returns the open form.
-    #[doc(hidden)]
     #[must_use]
     pub fn load(&self) -> Header {
         Header { abi: self.abi, guests: self.guests.clone(), plan: self.plan.load() }

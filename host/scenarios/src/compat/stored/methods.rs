@@ -122,7 +122,6 @@ impl Scenario {
     }
 
     /// Gives nodes the memory that a node written as a script needs.
-    #[doc(hidden)]
     pub fn fit_script(&mut self) {
         self.edit_open_form(crate::Scenario::fit_script);
     }

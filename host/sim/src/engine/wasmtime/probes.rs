@@ -36,7 +36,6 @@ impl Wasmtime<Turn> {
     ///
     /// # Errors
     /// If the imports of a module do not match those of the host.
-    #[doc(hidden)]
     pub fn with_probes(compiled: &Compiled, take_probe: &TakeProbe) -> Result<Self, Abort> {
         let no_hook = |_: &mut ImportCaller<'_, Turn>| ();
         Self::link(compiled, &[], no_hook, &|guest, linker| define_import(guest, take_probe, linker))
