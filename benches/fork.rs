@@ -13,7 +13,7 @@ fn fork(criterion: &mut Criterion) {
     const MIB: Size = Size(1 << 20);
     let engine = raftbox_test_support::wasmtime_with(MIB);
     let header = load(Span(10_000_000), MIB);
-    let mut simulation = Simulation::new(engine, &header, Keep::All).expect("the engine works");
+    let mut simulation = Simulation::start(engine, &header, Keep::All).expect("the engine works");
     while simulation.record().trace.at() < 300_000 {
         simulation.step(|_| ()).expect("the engine works");
     }

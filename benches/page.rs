@@ -17,7 +17,7 @@ use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::units::{Size, Span, Spans};
 use raftbox_explain::view::picture::Picture;
 use raftbox_scenario::Setting;
-use raftbox_scenario::compat::stored::Header;
+use raftbox_scenario::plan::Header;
 use raftbox_test_support::{header, load, recorded, run, wasmtime_with};
 use raftbox_tools::run_file::RunFile;
 use raftbox_tools::share_link::ShareLink;

@@ -30,7 +30,7 @@ struct Counts {
 
 fn run<E: Engine<Turn>>(engine: Rc<E>, keep: Keep) -> Counts {
     let header = load(Span(3_000_000), Size(ARENA));
-    let mut simulation = Simulation::new(engine, &header, keep).expect("the engine works");
+    let mut simulation = Simulation::start(engine, &header, keep).expect("the engine works");
     let mut acknowledged = 0;
     let mut count_replies = |observed: &raftbox_check::Observed<'_>| {
         if let Event::Effect(Effect::Received { body, .. }) = observed.event {

@@ -8,12 +8,12 @@ use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::units::Span;
 use raftbox_explain::view::Recording;
 use raftbox_explain::view::diagram::Window;
-use raftbox_scenario::compat::stored::Header;
+use raftbox_scenario::plan::Header;
 use raftbox_test_support::{native, run};
 use std::hint::black_box;
 
 fn record(header: &Header, trace: &Trace) -> Recording {
-    let mut recording = Recording::new(&header.plan.scenario);
+    let mut recording = Recording::of(&header.plan.scenario);
     recording.follow(trace, |_| None);
     recording
 }

@@ -45,8 +45,8 @@ pub mod serve;
 mod work;
 
 pub use crate::environment::Environment;
-pub use interrupts::{Signal, interrupt, signal};
 pub use crate::site::page_data;
+pub use interrupts::{Signal, interrupt, signal};
 
 use arguments::command_line::{Cli, Command};
 use arguments::{cargo, collisions, go, tool_flags};

@@ -163,7 +163,7 @@ fn record_events(
     let breach = breaches.min_by_key(|breach| (property != Some(&*breach.property), breach.event));
     let violation = breach.map(|breach| Violation { property: breach.property.to_string(), event: breach.event.get() });
 
-    let events = RunFile::of(header.store(), &record.trace);
+    let events = RunFile::of(header.clone(), &record.trace);
     if let Some(memo) = memo {
         memo.write(&violation, &events.write());
     }

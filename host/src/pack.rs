@@ -9,7 +9,7 @@ use crate::test_binary::Binary;
 use crate::{Error, private_files};
 use raftbox_programs::{Disk, Recording};
 use raftbox_scenario::Scenario;
-use raftbox_scenario::compat::stored;
+use raftbox_scenario::compat::formats::migrate;
 use raftbox_toolchain::surroundings::{remove_inherited_values, restore_inherited_values};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files::{self, PACK_MARK};
@@ -29,7 +29,7 @@ enum Head {
     /// For Raft nodes written for raftbox (*guests*), the parts are their modules. For ordinary programs, they are the
     /// modules and then the host's state, as in a saved run.
     Cluster {
-        scenario: Box<stored::Scenario>,
+        scenario: Box<Scenario>,
         seed: Option<u64>,
         #[serde(default, skip_serializing_if = "Scope::is_empty")]
         scope: Scope,
@@ -99,7 +99,7 @@ pub(crate) fn write_cluster(
     scope: &Scope,
     parts: &[&[u8]],
 ) -> Result<u64, Error> {
-    write(file, &Head::Cluster { scenario: Box::new(scenario.store()), seed, scope: scope.clone() }, parts)
+    write(file, &Head::Cluster { scenario: Box::new(scenario.clone()), seed, scope: scope.clone() }, parts)
 }
 
 /// The nodes of a cluster in a pack, before their compilation.
@@ -117,8 +117,11 @@ pub(crate) fn read_cluster(file: &Path) -> Result<(Scenario, Option<u64>, Packed
         let path = file.display();
         return Err(wrong(format!("{path}: this pack has tests, not a cluster; run it with `raftbox test`")));
     };
-    let mut scenario = scenario.load_checked().map_err(|_| damaged_error(file))?;
+    // Only the scenario of format 1 has packed keys. Any other stays as it is.
+    let mut scenario = migrate(*scenario).map_err(|_| damaged_error(file))?;
+    scenario.check().map_err(|_| damaged_error(file))?;
     scenario.drop_schedule_flags();
+
     let guest_names = scenario.guests().into_iter().map(|name| name.map(str::to_owned)).collect();
     Ok((scenario, seed, PackedNodes { file: file.to_owned(), guest_names, parts, scope }))
 }

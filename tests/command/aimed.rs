@@ -83,10 +83,9 @@ fn a_fault_hits_the_leader_if_there_is_one() {
 #[test]
 fn the_cluster_file_of_the_manual_is_valid() {
     let text = &toml_blocks(include_str!("../../docs/reference/cluster-file.md"))[0];
-    let scenario = raftbox_scenario::compat::stored::Scenario::read("a", text, None).unwrap();
-    assert!(scenario.added().faults.has("after") && scenario.added().client.admin.len() == 1);
-    let unused =
-        raftbox_scenario::compat::stored::Scenario::read("a", &text.replace("={trailing}", ""), None).unwrap_err();
+    let scenario = raftbox_scenario::Scenario::read("a", text, None).unwrap();
+    assert!(scenario.faults.after.is_some() && scenario.client.unwrap().admin.len() == 1);
+    let unused = raftbox_scenario::Scenario::read("a", &text.replace("={trailing}", ""), None).unwrap_err();
     assert!(unused.what.contains("name as {trailing}"), "{unused}");
 }
 

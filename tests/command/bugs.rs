@@ -86,9 +86,9 @@ fn the_command_ends_at_once() {
 
 #[test]
 fn a_panic_in_an_import_is_no_trap_of_a_native_guest() {
-    let scenario = raftbox_scenario::compat::stored::Scenario::default();
-    let plan = raftbox_scenario::compat::stored::Plan { scenario, seed: 0, interventions: Vec::new() };
-    let setup = raftbox_scenario::compat::stored::Header::new(plan, String::new()).setup();
+    let scenario = raftbox_scenario::Scenario::default();
+    let plan = raftbox_scenario::plan::Plan { scenario, seed: 0, interventions: Vec::new() };
+    let setup = raftbox_scenario::plan::Header::new(plan, String::new()).setup();
     let ((_, boots), engine) = (&setup.nodes[0], Native::<raftbox_node::Node>::new());
     // A turn is one call into a node. This one was never set up, so the host panics when the node reads its disk.
     let turn = Box::new(Turn::new(Injector::default()));

@@ -7,8 +7,8 @@
 use raftbox_event::trace::{Keep, difference};
 use raftbox_event::units::Span;
 use raftbox_guest_bytes::BYTES;
-use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
-use raftbox_scenario::plan::sha256;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::command::command;
 use raftbox_test_support::folder::Folder;
@@ -140,7 +140,7 @@ fn upgrade() -> Header {
 fn a_saved_moment_has_the_builds_of_that_time() {
     let header = upgrade();
     let engine = wasmtime_by(&[&rebuilt(), BYTES], header.plan.scenario.arena).unwrap();
-    let mut simulation = Simulation::new(engine, &header, Keep::All).unwrap();
+    let mut simulation = Simulation::start(engine, &header, Keep::All).unwrap();
     // Save the simulation every 400 ms. From each saved state, the rest of the run must be the same.
     let mut moments = Vec::new();
     while simulation.step(|_| ()).unwrap() {

@@ -18,9 +18,9 @@ use raftbox_explain::view::Recording;
 use raftbox_explain::view::picture::Picture;
 use raftbox_programs::engine::{Kind, Programs};
 use raftbox_programs::{Program, Settings};
-use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
-use raftbox_sim::compat::plans::replay;
-use raftbox_sim::simulation::Simulation;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::{Header, Plan};
+use raftbox_sim::simulation::{Simulation, replay};
 use raftbox_test_support::command::command;
 use raftbox_test_support::folder::Folder;
 use raftbox_test_support::wasi::{module, module_with, with_file};
@@ -67,7 +67,8 @@ fn simulate(kinds: &[Kind], toml: &str, seed: u64) -> (Header, Simulation<Progra
 fn run(kinds: &[Kind], toml: &str, seed: u64) -> Seen {
     let (header, simulation) = simulate(kinds, toml, seed);
     let (engine, record) = (Rc::new(Programs::new(kinds.to_vec())), simulation.record());
-    let (again, _) = replay(engine, &header, &causes(record.trace.iter()), Keep::Nothing, |_| ()).unwrap();
+    let (again, _) =
+        replay(engine, &header, &header.bytes(), &causes(record.trace.iter()), Keep::Nothing, |_, _| ()).unwrap();
     assert_eq!(again.trace.digest(), record.trace.digest());
     let printed = |event: Event<'_>| match event {
         Event::Effect(Effect::Printed { line, .. }) => Some(String::from_utf8(line.to_vec()).unwrap()),
@@ -422,7 +423,7 @@ fn recording(lines: &[&str]) -> Recording {
     let others: String = (2..=lines.len()).map(other).collect();
     let (header, simulation) = simulate(&kinds, &format!("nodes = {}\n{others}", lines.len()), 1);
     let bytes: Vec<u8> = simulation.record().trace.segments().flatten().copied().collect();
-    let mut recording = Recording::new(&header.plan.scenario);
+    let mut recording = Recording::of(&header.plan.scenario);
     recording.extend(&bytes, |_| None).unwrap();
     recording
 }

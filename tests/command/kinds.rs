@@ -6,7 +6,7 @@
 //! In a command line and its output, `@` stands for the test's temporary folder. The exit code is 0 for a pass, 1 for a
 //! failure, 2 for wrong input, and 3 if there is no result.
 
-use raftbox_scenario::compat::stored::Faults;
+use raftbox_scenario::Faults;
 use raftbox_test_support::command::command;
 use raftbox_test_support::folder::Folder;
 

@@ -4,7 +4,8 @@
 use raftbox_event::trace::Keep;
 use raftbox_programs::engine::{Kind, Programs};
 use raftbox_programs::{Compiler, Ending, Program, Schedule, Settings};
-use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::{Header, Plan};
 use raftbox_test_support::{finished, seed_count};
 use std::fmt::Write as _;
 use std::rc::Rc;

@@ -6,8 +6,8 @@
 
 use super::{KEPT, Release};
 use raftbox::cli::{Environment, main_with};
+use raftbox_scenario::Scenario;
 use raftbox_scenario::compat::schedule_flag::without_schedule;
-use raftbox_scenario::compat::stored::Scenario;
 use raftbox_test_support::json::fields;
 use raftbox_test_support::manual::toml_blocks;
 use raftbox_tools::share_link::Written;

@@ -11,7 +11,8 @@
 use super::command::raftbox;
 use super::{KEPT, Release};
 use goldenscript::{Command, Context, Runner};
-use raftbox_scenario::compat::stored::{Plan, Scenario};
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::{Library, Scenario};
 use raftbox_tools::share_link::{ShareLink, Written};
 use std::error::Error;
 
@@ -22,8 +23,8 @@ impl Accounts {
     /// scenario's expectations, so that an expected violation counts as a failure.
     fn link(&self, name: &str) -> String {
         let kept = self.0.kept();
-        let scenario = kept.version_of(&Scenario::built_in(name, None).unwrap()).unwrap();
-        let guests = kept.guests_of(&scenario).unwrap();
+        let scenario = kept.version_from(Library::CURRENT, &Scenario::built_in(name, None).unwrap()).unwrap();
+        let guests = kept.guest_hashes(&scenario).unwrap();
         let plan = Plan { scenario: Scenario { expect: None, ..scenario }, seed: 1, interventions: Vec::new() };
         Written { link: ShareLink::new(plan, &guests[0]), format: self.0.format }.encode()
     }

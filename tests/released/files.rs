@@ -11,9 +11,8 @@
 use super::command::{keys, raftbox};
 use super::{KEPT, Release};
 use raftbox_event::trace::Keep;
-use raftbox_scenario::Setting;
-use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
-use raftbox_scenario::plan::sha256;
+use raftbox_scenario::plan::{Header, Plan, sha256};
+use raftbox_scenario::{Library, Scenario, Setting};
 use raftbox_sim::engine::wasmtime::{Compiled, Options, Wasmtime};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
@@ -36,6 +35,8 @@ fn run_files_of_each_kind_replay_to_their_digests() {
             assert!(out.contains("✓ as recorded"), "{path}: {out}{err}");
             assert!(release.is_named_in(&out), "{path}: {out}");
             assert_eq!(code, 0, "{path}: {out}{err}");
+            // A link has no identity, so raftbox must be able to rebuild it.
+            assert!(read.head.header.identity(release.format) == read.identity(), "{path}");
             // Writing the file again, as `serve` does, must keep its identity, its digest and its content.
             let again = RunFile::read(&read.write()).unwrap();
             assert_eq!((again.identity(), again.head.digest), (read.identity(), read.head.digest), "{path}");
@@ -91,13 +92,9 @@ fn a_run_of_an_own_guest_is_made_again_without_its_events() {
         let engine = engine(&own, scenario.arena.0);
         let plan = Plan { scenario, seed: 3, interventions: Vec::new() };
         let [theirs, own] = [&node, &own].map(|guest| Header::new(plan.clone(), sha256(guest)));
-        let identity = |header: &Header| match release.format {
-            1 => header.bytes_of_format_1(),
-            2 => header.bytes_of_format_2(),
-            _ => header.bytes_of_format_3(),
-        };
+        let identity = |header: &Header| header.identity(release.format);
         let events = |header: &Header, identity: &[u8]| {
-            let mut run = Simulation::with_identity(Rc::clone(&engine), header, identity, Keep::All).unwrap();
+            let mut run = Simulation::start_as(Rc::clone(&engine), header, identity, Keep::All).unwrap();
             run.run().unwrap();
             RunFile::of(header.clone(), &run.record().trace).body().to_vec()
         };
@@ -204,7 +201,7 @@ fn built_in_scenarios_run_as_they_did(release: &Release) {
         let name = written.link.plan.scenario.name.clone();
         let header = Header::new(written.link.plan.clone(), release.kept().guest.into());
         let identity = written.identity(&header);
-        let mut run = Simulation::with_identity(Rc::clone(&engine), &header, &identity, Keep::Nothing).unwrap();
+        let mut run = Simulation::start_as(Rc::clone(&engine), &header, &identity, Keep::Nothing).unwrap();
         run.run().unwrap();
         assert_eq!(run.record().trace.digest().to_string(), *digest, "{name}");
     }
@@ -223,8 +220,8 @@ fn a_lesson_is_still_true() {
 fn a_link_to_a_broken_node_runs_that_node() {
     for release in KEPT {
         let scenario = Scenario::built_in("figure-8:by-count", None).unwrap();
-        let scenario = release.kept().version_of(&scenario).unwrap();
-        let guests = release.kept().guests_of(&scenario).unwrap();
+        let scenario = release.kept().version_from(Library::CURRENT, &scenario).unwrap();
+        let guests = release.kept().guest_hashes(&scenario).unwrap();
         let plan = Plan { scenario, seed: 1, interventions: Vec::new() };
         let link = Written { link: Link::new(plan, &guests[0]), format: release.format }.encode();
         let (out, err, code) = raftbox(&["run", "--quiet", "--link", &link]);
@@ -268,10 +265,10 @@ fn a_ledger_tells_which_seeds_broke_also_when_the_scenario_changed() {
         let text = fs::read_to_string(release.file("hunt.ledger")).unwrap();
         let mut scenario = Scenario::built_in("chaos", None).unwrap();
         (scenario.expect, _) = (None, scenario.node.insert("check_quorum".into(), Setting::Switch(false)));
-        let then = release.kept().version_of(&scenario).unwrap();
+        let then = release.kept().version_from(Library::CURRENT, &scenario).unwrap();
         let before = |scenario: &Scenario, guest: &str| {
             let plan = Plan { scenario: scenario.clone(), seed: 0, interventions: Vec::new() };
-            Before::read(&text, &Header::new(plan, guest.into())).unwrap()
+            Before::read_for_header(&text, &Header::new(plan, guest.into())).unwrap()
         };
         let read = before(&then, release.kept().guest);
         assert_eq!(read.held, (0..seeds).filter(|seed| !broke.contains(seed)).collect());

@@ -8,7 +8,9 @@
 
 use super::command::raftbox;
 use super::{KEPT, Release};
+use raftbox_sim::simulation::Record;
 use raftbox_test_support::json::lost_fields;
+use raftbox_tools::run_file::RunFile;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
@@ -106,6 +108,29 @@ fn a_pack_gives_the_runs_in_the_ledger_of_its_sources() {
         let (out, err, code) =
             raftbox(&[kind, pack.to_str().unwrap(), "--seeds=0..6", "--ledger", ledger.to_str().unwrap()]);
         assert_eq!(code, 1, "{out}{err}");
-        assert_eq!(digests(&ledger), digests(&release.file(&format!("{kind}.ledger"))), "{kind}");
+
+        let mut found = digests(&ledger);
+        if kind == "cluster" {
+            // A new run of a cluster has today's identity, and the old digests begin with that of their release.
+            for (seed, digest) in &mut found {
+                let run = saved_run(&pack, seed.unwrap(), folder.path());
+                assert_eq!(*digest, run.head.digest.unwrap().to_string());
+                *digest = digest_in_format(&run, release.format).into();
+            }
+        }
+        assert_eq!(found, digests(&release.file(&format!("{kind}.ledger"))), "{kind}");
     }
+}
+
+/// Runs one seed of a pack, and returns its run file.
+fn saved_run(pack: &Path, seed: u64, folder: &Path) -> RunFile {
+    let file = folder.join(format!("{seed}.run"));
+    raftbox(&["run", pack.to_str().unwrap(), &format!("--seed={seed}"), "--quiet", "--out", file.to_str().unwrap()]);
+    RunFile::read(&fs::read(file).unwrap()).unwrap()
+}
+
+/// Returns the digest that the events of a run have with the identity of a format.
+fn digest_in_format(run: &RunFile, format: u8) -> String {
+    let header = &run.head.header;
+    Record::from_events(header, &header.identity(format), run.events(), &mut |_| ()).trace.digest().to_string()
 }

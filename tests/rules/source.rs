@@ -74,8 +74,13 @@ pub(crate) fn fields(source: &str, name: &str) -> Vec<Member> {
     for field in members(source, &format!("struct {name} {{")) {
         if field.option("flatten").is_some() {
             found.extend(fields(source, field.type_name().trim_start_matches("Option<").trim_end_matches('>')));
-        } else if field.option("skip").is_none() {
-            found.push(Member { name: field.option("rename").unwrap_or(&field.name).into(), ..field });
+            continue;
+        }
+
+        // An internal key begins with `_`, and is in no file that users write.
+        let name = field.option("rename").unwrap_or(&field.name).to_owned();
+        if field.option("skip").is_none() && !name.starts_with('_') {
+            found.push(Member { name, ..field });
         }
     }
     found

@@ -7,7 +7,7 @@ use raftbox_test_support::{header_of, wasmtime};
 fn halt(keys: &str) -> (char, String) {
     let rots = "{ at = '1s', do = 'crash', node = 'S1' }, { at = '1100ms', do = 'rot', node = 'S1' },
         { at = '1200ms', do = 'restart', node = 'S1' }, { at = '2s', do = 'restart', node = 'S1' }";
-    let header = header_of(&format!("{keys}\nstep = [{rots}]"), 1).load();
+    let header = header_of(&format!("{keys}\nstep = [{rots}]"), 1);
     let account = true_account(wasmtime(), &header, |_| ()).unwrap();
     let halts = Vec::from_iter(account.chain.iter().filter(|line| line.text.contains("halts")));
     assert!(halts.len() == 1 && halts[0].at == 1_200_000 && halts[0].text.ends_with("in the same way"), "{account}");

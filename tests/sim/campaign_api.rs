@@ -117,7 +117,7 @@ fn a_panic_of_a_native_guest_has_its_message_file_and_line() {
     assert!(broken[0].what.ends_with(&format!(" trapped in boot 1: {panic}")), "{}", broken[0].what);
 
     let header = header("calm", 0, |scenario| scenario.nodes = 3);
-    let story = raftbox_tools::hunt::story(Rc::new(HookedEngine::<Buggy>::new()), &header.load()).unwrap();
+    let story = raftbox_tools::hunt::story(Rc::new(HookedEngine::<Buggy>::new()), &header).unwrap();
     assert!(story.contains(&format!(": {panic}\n")), "{story}");
     assert!(story.contains(" logs info: one less\\u{1b}[2J<b>\n"), "{story}");
 }

@@ -13,8 +13,8 @@ use raftbox_explain::timeline::Timeline;
 use raftbox_explain::view::Recording;
 use raftbox_observe::unsynced::{Fate, Unsynced, follow};
 use raftbox_scenario::Recurring;
-use raftbox_scenario::compat::stored::{Act, Header, Step};
-use raftbox_scenario::step::{Damage, Target, When};
+use raftbox_scenario::plan::Header;
+use raftbox_scenario::step::{Act, Damage, Step, Target, When};
 use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::{finished, header, header_of, native, on_all_cores, recorded};
 
@@ -63,9 +63,9 @@ struct Seen {
 /// Runs a simulation. Asserts after each step that `Unsynced` has the same writes as each real disk, and after each
 /// boot the same fate.
 fn compare(header: &Header) -> Seen {
-    let mut simulation = Simulation::new(native(), header, Keep::All).unwrap();
+    let mut simulation = Simulation::start(native(), header, Keep::All).unwrap();
     let mut disks = vec![Unsynced::default(); header.plan.scenario.nodes as usize];
-    let mut timeline = Timeline::new(&header.plan.scenario);
+    let mut timeline = Timeline::of(&header.plan.scenario);
     let (mut seen, mut over) = (Seen::default(), false);
     while !over {
         let mut boots: Option<(NodeId, Fate)> = None;
@@ -108,7 +108,7 @@ fn compare(header: &Header) -> Seen {
         seen.all.lost += real.lost;
     }
     // At the end, the web page must show the same unsynced writes.
-    let mut recording = Recording::new(&header.plan.scenario);
+    let mut recording = Recording::of(&header.plan.scenario);
     recording.follow(&simulation.record().trace, |_| None);
     let view = recording.view(recording.events() - 1);
     assert!(view.nodes().zip(&disks).all(|((_, node), disk)| node.unsynced == *disk), "seed {}", header.plan.seed);
@@ -202,7 +202,7 @@ fn an_old_backup_loses_committed_entries_and_is_named() {
 
 /// How long the syncs of a node took, from the first second on, in milliseconds: the shortest and the longest time.
 fn syncs(text: &str, node: NodeId) -> [u64; 2] {
-    let mut simulation = Simulation::new(native(), &header_of(text, 1), Keep::Nothing).unwrap();
+    let mut simulation = Simulation::start(native(), &header_of(text, 1), Keep::Nothing).unwrap();
     let (mut asked, mut took) = (std::collections::BTreeMap::new(), Vec::new());
     while simulation
         .step(|observed| match observed.event {

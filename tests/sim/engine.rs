@@ -32,7 +32,7 @@ fn run_admitted(bytes: &[u8], admitted: gate::Admitted, options: &Options) -> Re
     let compiled = Compiled::new(vec![admitted], options).map_err(|abort| abort.to_string())?;
     let engine = Wasmtime::new(&compiled).map_err(|abort| abort.to_string())?;
     let mut simulation =
-        Simulation::new(Rc::new(engine), &alone(bytes), Keep::All).map_err(|abort| abort.to_string())?;
+        Simulation::start(Rc::new(engine), &alone(bytes), Keep::All).map_err(|abort| abort.to_string())?;
     simulation.run().map_err(|abort| abort.to_string())?;
     Ok(simulation.record().clone())
 }

@@ -6,7 +6,7 @@ use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::{header, native, run, wasmtime};
 
 /// Returns a built-in scenario with this seed, shortened to 3 s, with faults from 0.3 s to 2.8 s.
-fn short(name: &str, seed: u64) -> raftbox_scenario::compat::stored::Header {
+fn short(name: &str, seed: u64) -> raftbox_scenario::plan::Header {
     header(name, seed, |scenario| {
         scenario.duration = Span(3_000_000);
         scenario.faults.from = Span(300_000);
@@ -19,7 +19,7 @@ fn a_run_taken_up_from_a_saved_moment_ends_as_the_run_did() {
     for seed in 0..6 {
         let header = short("chaos", seed);
         let (whole, _) = run(wasmtime(), &header, Keep::All).unwrap();
-        let mut simulation = Simulation::new(wasmtime(), &header, Keep::All).unwrap();
+        let mut simulation = Simulation::start(wasmtime(), &header, Keep::All).unwrap();
         let mut moments = Vec::new();
         let mut steps = 0;
         while simulation.step(|_| ()).unwrap() {
@@ -45,9 +45,9 @@ fn a_run_taken_up_from_a_saved_moment_ends_as_the_run_did() {
 fn a_moment_fits_another_simulation_of_the_same_header() {
     let header = short("tour", 3);
     let (whole, _) = run(native(), &header, Keep::Nothing).unwrap();
-    let mut one = Simulation::new(native(), &header, Keep::Nothing).unwrap();
+    let mut one = Simulation::start(native(), &header, Keep::Nothing).unwrap();
     (0..500).for_each(|_| assert!(one.step(|_| ()).unwrap()));
-    let mut other = Simulation::new(native(), &header, Keep::Nothing).unwrap();
+    let mut other = Simulation::start(native(), &header, Keep::Nothing).unwrap();
     other.restore(&one.save());
     other.run().unwrap();
     assert_eq!(other.record().trace.digest(), whole.trace.digest());
@@ -56,7 +56,7 @@ fn a_moment_fits_another_simulation_of_the_same_header() {
 #[test]
 fn neither_a_fork_nor_an_inspection_changes_a_run() {
     let header = short("calm", 1);
-    let mut simulation = Simulation::new(wasmtime(), &header, Keep::Nothing).unwrap();
+    let mut simulation = Simulation::start(wasmtime(), &header, Keep::Nothing).unwrap();
     while simulation.record().trace.at() < 1_000_000 {
         assert!(simulation.step(|_| ()).unwrap());
     }

@@ -10,19 +10,16 @@ use raftbox_check::{Checkers, Observed, Verdict};
 use raftbox_event::Cause;
 use raftbox_event::trace::{Keep, causes, difference};
 use raftbox_event::units::Span;
-use raftbox_scenario::compat::stored::{Act, Header, Step};
-use raftbox_scenario::step::{Target, When};
+use raftbox_scenario::plan::Header;
+use raftbox_scenario::step::{Act, Step, Target, When};
 use raftbox_sim::engine::Engine;
 
 use raftbox_abi::Imports;
-use raftbox_sim::compat::plans::replay;
-use raftbox_sim::simulation::Simulation;
+use raftbox_sim::simulation::{Simulation, replay};
 use raftbox_sim::world::turn::Turn;
 use raftbox_test_support::{header, header_of, run, wasmtime};
-use raftbox_tools::compat::failures::Outcome;
-use raftbox_tools::compat::plans::{judge, judge_and_observe, twice};
 use raftbox_tools::hunt::tally::Tally;
-use raftbox_tools::hunt::{Difference, Hunt};
+use raftbox_tools::hunt::{Difference, Hunt, Outcome, judge, judge_and_observe, twice_until};
 use std::marker::PhantomData;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -102,7 +99,7 @@ fn short() -> Header {
 
 /// Runs `short` twice, and returns the first difference.
 fn found<E: Engine<Turn>>(engine: impl Fn() -> Rc<E>) -> Option<Difference> {
-    twice([engine(), engine()], &short()).unwrap()
+    twice_until([engine(), engine()], &short(), &AtomicBool::new(false)).unwrap().err()
 }
 
 /// The first event in which a replay differs.
@@ -110,7 +107,7 @@ fn replayed<L: Leak>() -> Option<u64> {
     let engine = || Rc::new(HookedEngine::<Leaky<L>>::new());
     let (record, _) = run(engine(), &short(), Keep::All).unwrap();
     let causes = causes(record.trace.iter());
-    let (again, _) = replay(engine(), &short(), &causes, Keep::All, |_| ()).unwrap();
+    let (again, _) = replay(engine(), &short(), &short().bytes(), &causes, Keep::All, |_, _| ()).unwrap();
     difference(record.trace.iter(), again.trace.iter()).map(|difference| difference.event)
 }
 
@@ -160,7 +157,7 @@ fn every_kind_of_fault_that_chaos_has_is_drawn_and_bites() {
     for seed in (0..30).chain([1323, 1495]) {
         let header = header("chaos", seed, |_| ());
         let outcome = judge(wasmtime(), &header).unwrap();
-        assert!(outcome.is_well(), "seed {seed}: {:?}", outcome.broken);
+        assert!(outcome.failures.is_empty(), "seed {seed}: {:?}", outcome.failures);
         tally.merge(&outcome.tally);
     }
     for (kind, count) in tally.drawn.iter().chain(&tally.befell) {
@@ -177,8 +174,8 @@ fn what_is_violated_or_cannot_be_judged_is_told_and_what_was_not_seen_is_not() {
     let (record, _) = run(wasmtime(), &header, Keep::Nothing).unwrap();
     let is_well = |verdict: &Verdict| matches!(verdict, Verdict::Pass | Verdict::Unobserved { .. });
     let well = record.checkers.verdicts().iter().filter(|(_, verdict)| is_well(verdict)).count();
-    assert_eq!(outcome.broken.len() + well, record.checkers.verdicts().len());
-    assert!(!outcome.is_well());
+    assert_eq!(outcome.failures.len() + well, record.checkers.verdicts().len());
+    assert!(!outcome.failures.is_empty());
 }
 
 /// Frequent events reach only some checkers, and a hunt adds up its counts at the end. Neither may change any state.
@@ -187,7 +184,7 @@ fn the_shortcuts_for_frequent_events_change_nothing() {
     for (name, seed) in [("chaos", 0), ("chaos", 1), ("chaos", 2), ("leases", 0), ("churn", 0)] {
         let header = header(name, seed, |_| ());
         let mut quick = Checkers::new(header.plan.scenario.nodes, header.clients());
-        let (mut all, mut tally) = (quick.clone().asking_all(), Tally::of(&header.plan));
+        let (mut all, mut tally) = (quick.clone().asking_all(), Tally::for_plan(&header.plan));
         let observe = |observed: &Observed<'_>| {
             quick.observe(observed);
             all.observe(observed);
@@ -206,7 +203,7 @@ fn the_shortcuts_for_frequent_events_change_nothing() {
 /// Counts the crashes and pauses of a run. `identity` is the header as bytes, whose format selects the behaviour of a
 /// release.
 fn count_crashes_and_pauses(header: &Header, identity: &[u8]) -> usize {
-    let mut simulation = Simulation::with_identity(wasmtime(), header, identity, Keep::All).unwrap();
+    let mut simulation = Simulation::start_as(wasmtime(), header, identity, Keep::All).unwrap();
     simulation.run().unwrap();
 
     let all_causes = causes(simulation.record().trace.iter());
@@ -223,6 +220,6 @@ fn the_end_of_the_faults_crashes_no_node_if_crashes_are_off_except_in_an_old_lin
     }
 
     // Links in format 5 must keep their runs, in which the end of the faults crashed or paused nodes regardless.
-    let old_counts = headers.iter().map(|header| count_crashes_and_pauses(header, &header.load().identity(5)));
+    let old_counts = headers.iter().map(|header| count_crashes_and_pauses(header, &header.identity(5)));
     assert!(old_counts.sum::<usize>() > 0);
 }

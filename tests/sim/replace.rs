@@ -17,7 +17,7 @@ use std::sync::atomic::AtomicBool;
 const WALK: &str = "profile = 'deep'\nfor = '20s'\nfaults.unsafe_replace = true";
 
 fn header(text: &str, seed: u64) -> Header {
-    header_of(text, seed).load()
+    header_of(text, seed)
 }
 
 /// Returns the fault that the first violation of a run names, or `None` without a violation. Each violation must name

@@ -23,12 +23,11 @@ use raftbox_event::trace::{Keep, causes};
 use raftbox_explain::event_lines::Text;
 use raftbox_explain::timeline::{Timeline, seconds};
 use raftbox_guest_bytes::BYTES;
-use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
+use raftbox_scenario::Scenario;
 use raftbox_scenario::expectation::Expectation;
-use raftbox_scenario::plan::sha256;
-use raftbox_sim::compat::plans::replay;
+use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_sim::engine::{Engine as _, Node as _};
-use raftbox_sim::simulation::Simulation;
+use raftbox_sim::simulation::{Simulation, replay};
 use raftbox_test_support::wasmtime_with;
 use std::error::Error;
 use std::fmt::Write as _;
@@ -122,15 +121,15 @@ impl Runner {
         let scenario = Scenario::read("script", &self.scenario, None)?;
         // The acts are parsed as the steps of a dummy scenario, and then checked against the real one.
         let interventions = Scenario::read("acts", &format!("nodes = 9\n{}", self.acts), None)?.step;
-        scenario.check_steps("act", &interventions).map_err(|(_, what)| what)?;
+        scenario.check_steps("act", &interventions).map_err(|wrong| wrong.what)?;
         let engine = wasmtime_with(scenario.arena);
         let header = Header::new(Plan { scenario, seed, interventions }, sha256(BYTES));
 
         // Run it. An extra instance of the node only turns messages into text.
         let mut describer = engine.node(0)?;
         let mut text = Text::new(|datagram: &[u8]| describer.describe(datagram));
-        let mut story = Timeline::new(&header.plan.scenario);
-        let mut simulation = Simulation::new(Rc::clone(&engine), &header, Keep::Causes)?;
+        let mut story = Timeline::of(&header.plan.scenario);
+        let mut simulation = Simulation::start(Rc::clone(&engine), &header, Keep::Causes)?;
         self.lines.clear();
         let lines = &mut self.lines;
         let mut see = |observed: &raftbox_check::Observed<'_>| {
@@ -149,11 +148,11 @@ impl Runner {
         self.expectations = simulation.expectations().iter().map(told).collect();
 
         // Check that the run is deterministic. The causes are the recorded inputs of its nodes.
-        let mut again = Simulation::new(Rc::clone(&engine), &header, Keep::Nothing)?;
+        let mut again = Simulation::start(Rc::clone(&engine), &header, Keep::Nothing)?;
         again.run()?;
         assert_eq!(digest, again.record().trace.digest(), "the same seed gives the same run");
         let causes = causes(simulation.record().trace.iter());
-        let (replayed, _) = replay(engine, &header, &causes, Keep::Nothing, |_| ())?;
+        let (replayed, _) = replay(engine, &header, &header.bytes(), &causes, Keep::Nothing, |_, _| ())?;
         assert_eq!(digest, replayed.trace.digest(), "the same causes give the same run");
 
         let told = story.take().into_iter();

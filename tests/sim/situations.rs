@@ -1,7 +1,7 @@
 //! The situations that teach Raft: each run of the built-in node shows what its file says. `tests/system/situations.rs`
 //! runs the variants with broken nodes.
 
-use raftbox_scenario::compat::stored::Scenario;
+use raftbox_scenario::Scenario;
 use raftbox_scenario::parted;
 use raftbox_test_support::situations::{SEEDS, assert_met, told, unmet};
 use std::collections::{BTreeMap, BTreeSet};

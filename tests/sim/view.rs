@@ -38,8 +38,8 @@ use raftbox_explain::view::diagram::Window;
 use raftbox_explain::view::diff::diff;
 use raftbox_explain::view::marker::Kind;
 use raftbox_guest_bytes::BYTES;
-use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
-use raftbox_scenario::plan::sha256;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_sim::engine::{Engine, Node};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
@@ -127,8 +127,8 @@ impl Runner {
         let engine = native();
         let header = Header::new(Plan { scenario, seed, interventions: Vec::new() }, sha256(BYTES));
         let mut describer = Engine::<Turn>::node(&*engine, 0)?;
-        let mut recording = Recording::new(&header.plan.scenario);
-        let mut simulation = Simulation::new(Rc::clone(&engine), &header, Keep::All)?;
+        let mut recording = Recording::of(&header.plan.scenario);
+        let mut simulation = Simulation::start(Rc::clone(&engine), &header, Keep::All)?;
 
         // Record in pieces of an arbitrary size, as the page does while the simulation still runs.
         let mut steps: u64 = 0;

@@ -14,7 +14,7 @@ use raftbox_explain::timeline::Timeline;
 use raftbox_explain::view::client::Outcome;
 use raftbox_explain::view::diagram::Window;
 use raftbox_explain::view::{Recording, View, lane};
-use raftbox_scenario::compat::stored::Header;
+use raftbox_scenario::plan::Header;
 use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::{finished, header, native};
 use raftbox_tools::run_file::RunFile;
@@ -40,7 +40,7 @@ fn chaos(seed: u64) -> Header {
 
 fn record(header: &Header) -> (Recording, Trace) {
     let trace = finished(native(), header, Keep::All).record().trace.clone();
-    let mut recording = Recording::new(&header.plan.scenario);
+    let mut recording = Recording::of(&header.plan.scenario);
     // The closure would describe each message as text, which these tests do not need.
     recording.follow(&trace, |_| None);
     recording.finish();
@@ -78,15 +78,15 @@ fn a_view_is_the_same_however_it_is_reached() {
 #[test]
 fn a_recording_in_pieces_is_the_whole() {
     let header = chaos(4);
-    let mut simulation = Simulation::new(native(), &header, Keep::All).unwrap();
-    let mut pieces = Recording::new(&header.plan.scenario);
+    let mut simulation = Simulation::start(native(), &header, Keep::All).unwrap();
+    let mut pieces = Recording::of(&header.plan.scenario);
     while simulation.step(|_| ()).unwrap() {
         if simulation.record().trace.events().is_multiple_of(5) {
             pieces.follow(&simulation.record().trace, |_| None);
         }
     }
     pieces.follow(&simulation.record().trace, |_| None);
-    let mut whole = Recording::new(&header.plan.scenario);
+    let mut whole = Recording::of(&header.plan.scenario);
     whole.follow(&simulation.record().trace, |_| None);
     assert!(format!("{:?}", pieces.tables()) == format!("{:?}", whole.tables()), "the tables differ");
     assert_eq!(pieces.last(), whole.last());
@@ -99,8 +99,8 @@ fn a_recording_in_pieces_is_the_whole() {
 fn what_is_on_its_way_is_what_the_world_holds() {
     for seed in 0..3 {
         let header = chaos(seed);
-        let mut simulation = Simulation::new(native(), &header, Keep::All).unwrap();
-        let mut recording = Recording::new(&header.plan.scenario);
+        let mut simulation = Simulation::start(native(), &header, Keep::All).unwrap();
+        let mut recording = Recording::of(&header.plan.scenario);
         let mut steps: u64 = 0;
         while simulation.step(|_| ()).unwrap() {
             steps += 1;
@@ -203,7 +203,7 @@ fn operations_end_as_the_timeline_counts_them() {
     for seed in 0..3 {
         let header = chaos(seed);
         let (recording, trace) = record(&header);
-        let mut timeline = Timeline::new(&header.plan.scenario);
+        let mut timeline = Timeline::of(&header.plan.scenario);
         for (index, (at, event)) in (0..).zip(trace.iter()) {
             timeline.observe(&Observed { index, at, event: &event, note: None });
         }
@@ -288,7 +288,7 @@ fn what_cannot_be_read_is_told_and_what_came_before_is_there() {
         let place = usize::try_from(place).unwrap();
         let mut damaged = bytes.clone();
         damaged[place] ^= 0xff;
-        let mut recording = Recording::new(&header.plan.scenario);
+        let mut recording = Recording::of(&header.plan.scenario);
         let read = recording.extend(&damaged, |_| None);
         assert!(read.is_err() || recording.bytes() == damaged.len() as u64);
         let last = recording.events().saturating_sub(1);
@@ -307,7 +307,7 @@ fn a_run_file_is_seen_as_the_run_was() {
     let header = chaos(3);
     let (recording, trace) = record(&header);
     let file = RunFile::read(&RunFile::of(header.clone(), &trace).write()).unwrap();
-    let mut read = Recording::new(&file.head.header.plan.scenario);
+    let mut read = Recording::of(&file.head.header.plan.scenario);
     read.extend(file.body(), |_| None).unwrap();
     assert_eq!((read.events(), read.last()), (recording.events(), recording.last()));
     assert_eq!(recording.parts_from(&read), None);

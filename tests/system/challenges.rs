@@ -41,7 +41,7 @@ fn broken_node(plan: &Plan) -> Vec<u8> {
 }
 
 fn link(plan: &Plan) -> String {
-    ShareLink::new(plan.store(), &sha256(&broken_node(plan))).encode()
+    ShareLink::new(plan.clone(), &sha256(&broken_node(plan))).encode()
 }
 
 /// Returns the address that the page shows for a plan.
@@ -155,13 +155,13 @@ fn a_solution_of_an_earlier_release_counts_and_a_failure_of_unknown_nodes_has_a_
     let release = RELEASES.iter().find(|release| release.version == "0.1.5").unwrap();
     let mut old = solution("two-truths");
     old.scenario = release.texts().with(|library| library.built_in(&old.scenario.name, None)).unwrap();
-    let old_link = ShareLink::new(old.store(), &release.guest_hashes(&old.scenario).unwrap()[0]).encode();
+    let old_link = ShareLink::new(old.clone(), &release.guest_hashes(&old.scenario).unwrap()[0]).encode();
     let (said, code) = complete_command(&["lesson", "--check", &old_link]);
     assert_eq!(code, 0, "{said}");
 
     let harmless = attempt("two-truths", json!([{ "at": "6s", "do": "crash", "node": "S2" }]));
     // The link has the hash of a node that no release knows.
-    let (said, _) = complete_command(&["lesson", "--check", &ShareLink::new(harmless.store(), "00000001").encode()]);
+    let (said, _) = complete_command(&["lesson", "--check", &ShareLink::new(harmless.clone(), "00000001").encode()]);
     assert!(said.contains("another version of raftbox made this link"), "{said}");
 }
 
@@ -183,7 +183,7 @@ fn the_healing_at_the_end_is_a_free_move_only_in_a_link_of_an_earlier_release() 
 
     let release = RELEASES.iter().find(|release| release.version == "0.1.6").unwrap();
     let old = two_moves(release.texts().with(|library| library.built_in(&current.scenario.name, None)).unwrap());
-    let old_link = ShareLink::new(old.store(), &release.guest_hashes(&old.scenario).unwrap()[0]).encode();
+    let old_link = ShareLink::new(old.clone(), &release.guest_hashes(&old.scenario).unwrap()[0]).encode();
     let (said, code) = complete_command(&["lesson", "--check", &old_link]);
     assert!(code == 0 && said.contains("solved, in 2 moves"), "{said}");
 }

@@ -9,9 +9,10 @@
 //! - A *guest* is a build of a Raft node, here often one with a planted bug.
 
 use raftbox_explain::compat::board::Board;
+use raftbox_scenario::Scenario;
 use raftbox_scenario::compat::lesson::{LESSONS, Lesson, LessonFile};
-use raftbox_scenario::compat::stored::{Scenario, Step};
 use raftbox_scenario::parted;
+use raftbox_scenario::step::Step;
 use raftbox_scenario::teaching::challenge::{CHALLENGES, Challenge};
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::situations::{Ready, guests, told};
@@ -171,7 +172,7 @@ fn a_goal_is_reached_by_what_the_lesson_says_and_not_by_itself() {
         let Some(goal) = Lesson::built_in(name).unwrap().goal else { continue };
         assert!(goal.violates.is_some() != goal.fact.is_some(), "{name}: a goal is noticed by one thing");
         let scenario = Scenario::built_in(&goal.scenario(name), None).unwrap();
-        scenario.check_steps("by", &goal.by).unwrap_or_else(|(_, what)| panic!("{name}: {what}"));
+        scenario.check_steps("by", &goal.by).unwrap_or_else(|wrong| panic!("{name}: {}", wrong.what));
         let ready = Ready::new(&scenario, &guests);
         for seed in 1..4 {
             let reached = |by: &[Step]| {

@@ -7,7 +7,7 @@ use raftbox_check::Breach;
 use raftbox_event::units::Span;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_observe::EventRef;
-use raftbox_scenario::compat::stored::Scenario;
+use raftbox_scenario::Scenario;
 use raftbox_test_support::scoreboard::{Broken, assert_each};
 use raftbox_test_support::situations::{Ready, guests};
 use raftbox_tools::harm;
@@ -78,8 +78,7 @@ fn aimed_faults_harm_a_broken_node_and_no_correct_one() {
         let ready = || Ready::new(&scenario, &guests);
 
         // `header` has the inputs of the run with seed 1. `wrong` is the made-up violation, at the start of that run.
-        let (header, wrong) =
-            (ready().header(1).load(), Breach::new("commit-rule", EventRef::default(), String::new()));
+        let (header, wrong) = (ready().header(1), Breach::new("commit-rule", EventRef::default(), String::new()));
         // The search uses one thread, reports no progress, and is never interrupted.
         harm::find(1, &|| Ok(ready().engine), (&header, &wrong), &mut |_| (), &AtomicBool::new(false)).unwrap().unwrap()
     };

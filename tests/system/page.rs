@@ -42,8 +42,8 @@ mod worlds;
 
 use eyes::{axe, prefer, with_axe};
 use raftbox_event::trace::{Digest, Keep, Trace};
-use raftbox_scenario::compat::stored::{Act, Header, Plan, Step};
-use raftbox_scenario::step::When;
+use raftbox_scenario::plan::{Header, Plan};
+use raftbox_scenario::step::{Act, Step, When};
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::{header, run};
 use raftbox_tools::run_file::RunFile;

@@ -1,6 +1,6 @@
 //! The variants of situations that need a patched node. `tests/sim/situations.rs` runs the others.
 
-use raftbox_scenario::compat::stored::Scenario;
+use raftbox_scenario::Scenario;
 use raftbox_scenario::expectation::Expectation;
 use raftbox_test_support::situations::{Ready, SEEDS, assert_met, guests, told};
 

@@ -101,7 +101,7 @@ impl LoadedFile {
     /// If the bytes are not a run file, or are damaged.
     pub fn read(file: &[u8]) -> Result<LoadedFile, JsError> {
         let file = RunFile::read(file)?;
-        Ok(Self { identity: file.identity().to_vec(), header: file.head.header.load() })
+        Ok(Self { identity: file.identity().to_vec(), header: file.head.header.clone() })
     }
 
     /// The memory of each node, in bytes.

@@ -8,10 +8,8 @@
 //! | `board` | `Board`, the table of nodes that the lessons of earlier releases show |
 //! | `failures` | the functions that take failures as text |
 //! | `followed_write` | the copies of the write that a film follows |
-//! | `plans` | the functions that take stored scenarios |
 
 pub mod account;
 pub mod board;
 pub mod failures;
 mod followed_write;
-pub mod plans;

@@ -22,7 +22,6 @@ mod membership;
 mod quantity;
 mod subject;
 
-use crate::compat::stored::Carried;
 use crate::mistake::describe_unknown;
 use crate::names::{Name, Target};
 pub use facts::Facts;
@@ -96,10 +95,6 @@ pub struct Fact {
     subject: QuantityRef,
     relation: Relation,
     value: Operand,
-    /// `None`, except in a [stored](crate::compat::stored) step. The stored `Act` is public API, and cannot get more
-    /// variants. So a newer action is stored as a step `expect` whose fact carries the action in this field. Only
-    /// `compat` reads it.
-    pub(crate) carried: Option<Box<Carried>>,
 }
 
 impl Fact {
@@ -108,7 +103,7 @@ impl Fact {
     }
 
     fn from_parts(subject: QuantityRef, relation: Relation, value: Operand) -> Self {
-        Self { subject, relation, value, carried: None }
+        Self { subject, relation, value }
     }
 
     /// A fact that is true in every run.

@@ -2,7 +2,6 @@
 
 use super::mistake::{describe_unknown, nearest};
 use super::{Mistake, Scenario, parted};
-use crate::compat::stored;
 
 /// The profiles: a name, and the text with the defaults.
 pub const PROFILES: &[(&str, &str)] = &[
@@ -147,9 +146,9 @@ impl Library<'_> {
         Scenario::read_over(self.profiles, file, text, variant, profile).map(|(scenario, _)| scenario)
     }
 
-    /// Reads the text of a scenario from a share link. The caller checks the result as it checks any stored scenario.
-    pub fn read_stored(&self, file: &str, text: &str) -> Result<stored::Scenario, Mistake> {
-        Scenario::parse(self.profiles, file, text, None, None).map(|(scenario, _)| scenario.store())
+    /// Reads the text of a scenario from a share link. The caller checks the result, as for a run file.
+    pub fn read_unchecked(&self, file: &str, text: &str) -> Result<Scenario, Mistake> {
+        Scenario::parse(self.profiles, file, text, None, None).map(|(scenario, _)| scenario)
     }
 
     /// A built-in scenario, or a variant of one.

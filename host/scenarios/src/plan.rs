@@ -9,24 +9,27 @@
 mod identity;
 
 use crate::Scenario;
-use crate::compat::formats::{RULES_OF_FORMAT_4, RULES_OF_FORMAT_5};
 use crate::step::Step;
+use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use std::fmt::Write as _;
 
 /// The inputs of a run.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Plan {
     /// The scenario, with all defaults filled in.
     pub scenario: Scenario,
     /// The seed of all random choices.
     pub seed: u64,
     /// Manual steps, in addition to those of the scenario.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub interventions: Vec<Step>,
 }
 
 /// A plan, with the guests that run it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Header {
     /// The version of the ABI between guest and host.
     pub abi: u32,
@@ -36,8 +39,17 @@ pub struct Header {
     pub plan: Plan,
 }
 
-/// The first bytes of a run's identity. They have the current version of the scheduler's behaviour, its *rules*.
-pub(crate) const RULES: &[u8] = b"{\"rules\":6,";
+/// The version of the scheduler's behaviour, its *rules*. It is the number of the first format that had them.
+pub(crate) const RULES: u8 = 7;
+
+/// Returns the first bytes of an identity, which replace the opening brace of its header.
+pub(crate) fn rules_prefix(rules: u8) -> String {
+    format!("{{\"rules\":{rules},")
+}
+
+pub(crate) fn to_json(value: &impl Serialize) -> String {
+    serde_json::to_string(value).expect("every field has a JSON form")
+}
 
 /// The SHA-256 of a guest, in hex.
 #[must_use]
@@ -62,37 +74,14 @@ impl Header {
         Self { abi: raftbox_abi::VERSION, guests, plan }
     }
 
-    /// The identity of the run, with which its digest starts: the [stored](crate::compat::stored) form of everything
-    /// that determines the run. It has no names, descriptions or expectations, so these do not change a digest.
+    /// The identity of the run, with which its digest starts: the JSON of everything that determines the run. It has no
+    /// names, descriptions or expectations, so these do not change a digest.
     ///
     /// It also names the rules of the scheduler. When they change, the same plan makes another run, so `RULES` and the
-    /// formats of run files and links get a new number, and the older rules stay for the older formats. A plan that
-    /// the change does not affect keeps its number, and so its digest.
-    ///
-    /// # Panics
-    /// Never: every field has a JSON form.
+    /// formats of run files and links get a new number, and the older rules stay for the older formats.
     #[must_use]
     pub fn bytes(&self) -> Vec<u8> {
-        let scenario = &self.plan.scenario;
-        // Use the oldest rules that give this plan the same run as the current ones.
-        let rules = if scenario.has_programs() {
-            RULES_OF_FORMAT_4
-        } else if scenario.faults.switches_of_core().is_empty() {
-            RULES_OF_FORMAT_5
-        } else {
-            RULES
-        };
-        self.identity_with_rules(rules)
-    }
-
-    /// Returns the identity with a prefix such as [`RULES`] in place of its opening brace.
-    pub(crate) fn identity_with_rules(&self, rules: &[u8]) -> Vec<u8> {
-        [rules, &self.identity_without_rules()[1..]].concat()
-    }
-
-    /// Returns a JSON object with the parts of the header that determine the run.
-    pub(crate) fn identity_without_rules(&self) -> Vec<u8> {
-        serde_json::to_vec(&identity::without_descriptions(self).store()).expect("every field has a JSON form")
+        to_json(&self.without_descriptions()).replacen('{', &rules_prefix(RULES), 1).into_bytes()
     }
 
     /// The number of clients, including the *auditor*, which reads all keys at the end of the run.

@@ -33,6 +33,11 @@ pub fn read_file<T: DeserializeOwned>(file: &str, text: &str) -> Result<T, Mista
     read_table(file, text, parse(file, text)?)
 }
 
+/// Whether a field with this key is only for raftbox itself. No file has such a key, and no message names it.
+pub(crate) fn is_internal_key(key: &str) -> bool {
+    key.starts_with('_')
+}
+
 /// Parses the text of a file.
 pub(crate) fn parse(file: &str, text: &str) -> Result<Table, Mistake> {
     text.parse().map_err(|error| Mistake::of_syntax(file, text, &error))
@@ -152,6 +157,9 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         visitor: V,
     ) -> Result<V::Value, ValueError> {
         let table = self.0.as_table().ok_or(Form::Table(keys))?;
+        if let Some((key, value)) = table.iter().find(|(key, _)| is_internal_key(key)) {
+            return Err(ValueError::from(ErrorKind::UnknownKey(keys)).under(key, value));
+        }
         visitor.visit_map(Entries::new(table))
     }
 

@@ -11,8 +11,8 @@
 //! 3. its *profile*, a built-in file such as `calm` or `chaos`,
 //! 4. [`Scenario::default`].
 //!
-//! The manual is generated from the comments of the fields. A new field also needs its name in `later_keys` of
-//! `compat/stored/convert.rs`, or run files lose it.
+//! The manual is generated from the comments of the fields. A new field needs `skip_serializing_if` for its default,
+//! so that runs without it keep their digests.
 //!
 //! | file | content |
 //! |---|---|
@@ -35,6 +35,7 @@ pub use unused::SHRUNK_MARK;
 use crate::expectation::Expect;
 use crate::judgement::Known;
 use crate::limits::Limits;
+use crate::reader::is_internal_key;
 use crate::step::{Act, Step};
 use crate::{Clients, Clocks, Disk, Faults, Hosts, Network, Operator, Program, Setting, Version, variant};
 use raftbox_event::units::{Size, Span};
@@ -138,12 +139,15 @@ pub struct Scenario {
     /// `["alpha", "beta", "gamma"]`. Spaces separate several names of one machine.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hosts: Option<Hosts>,
-    /// The time in which the servers elect a leader, if raftbox has fitted the faults to it. No file has this key.
-    #[serde(skip)]
+
+    // raftbox sets the fields with an *internal* key, which begins with `_`. Run files and packs store them, and no
+    // scenario file has them.
+    /// The time in which the servers elect a leader, if raftbox has fitted the faults to it.
+    #[serde(rename = "_election", skip_serializing_if = "Option::is_none")]
     pub election: Option<Span>,
     /// Whether this cluster of programs comes from a run file of release 0.1.7 or earlier. The rules of that release
-    /// then judge it, so that the saved run keeps its verdict. No file has this key.
-    #[serde(skip)]
+    /// then judge it, so that the saved run keeps its verdict.
+    #[serde(rename = "_has_rules_of_0_1_7", skip_serializing_if = "std::ops::Not::not")]
     pub has_rules_of_0_1_7: bool,
 }
 
@@ -153,6 +157,16 @@ impl Scenario {
     #[must_use]
     pub fn has_large_steps(&self) -> bool {
         self.faults.walk || self.step.iter().any(|step| matches!(step.act, Act::Large(_)))
+    }
+
+    /// Returns its keys as a scenario file has them.
+    ///
+    /// # Errors
+    /// If a number is too large for TOML.
+    pub fn to_table(&self) -> Result<toml::Table, toml::ser::Error> {
+        let mut table = toml::Table::try_from(self)?;
+        table.retain(|key, _| !is_internal_key(key));
+        Ok(table)
     }
 
     /// Returns the properties that its runs are expected to violate.

@@ -3,14 +3,12 @@
 //! | file | content |
 //! |---|---|
 //! | `quirks` | the ways in which an old run is scheduled differently. The rest of the crate uses only this file |
-//! | [`plans`] | released functions that take stored scenarios and plans |
 //! | `failures` | the results of a run, in their released form |
 //! | `methods` | released methods of the parts of the scheduler |
 //! | [`unsynced`] | the released model of a disk's unsynced writes |
 
 mod failures;
 mod methods;
-pub mod plans;
 pub(crate) mod quirks;
 pub mod unsynced;
 

@@ -127,7 +127,7 @@ fn run_file(scenario: &Scenario, interventions: Vec<Step>, broken_nodes: &Broken
 
     let header = Header::by(Plan { scenario: scenario.clone(), seed: 1, interventions }, module_hashes);
     let empty_trace = Trace::new(&header.bytes(), Keep::Nothing);
-    RunFile::of(header.store(), &empty_trace).write()
+    RunFile::of(header.clone(), &empty_trace).write()
 }
 
 /// Writes the nodes of earlier releases, compressed. An old run finds its node by the start of the hash.

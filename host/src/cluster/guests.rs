@@ -318,7 +318,7 @@ impl Guests {
     pub(crate) fn for_link(link: &ShareLink, environment: &Environment) -> Result<Self, Error> {
         let release = match kept_releases::with_guest(link.guest) {
             Some(release) if !link.is_by(&Guest::built_in().sha256) => release,
-            _ => return Self::read(&link.plan.scenario.load(), None, environment),
+            _ => return Self::read(&link.plan.scenario, None, environment),
         };
 
         let mut guests = Vec::new();

@@ -178,7 +178,7 @@ impl Nodes {
     pub(crate) fn record(&self, header: &Header, keep: Keep) -> Result<RunFile, Error> {
         let disk = self.disk().recorder();
         let record = self.run(header, &header.bytes(), &disk, keep)?;
-        Ok(RunFile::of(header.store(), &record.trace).with_guests(self.packed(&disk)?))
+        Ok(RunFile::of(header.clone(), &record.trace).with_guests(self.packed(&disk)?))
     }
 
     /// Replays the causes of a run file, or runs its plan if it has none.

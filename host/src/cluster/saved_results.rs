@@ -122,7 +122,7 @@ impl Nodes {
         known: &[&FailureAccount],
         environment: &Environment,
     ) -> Result<RunFile, Error> {
-        let file = RunFile::of(header.store(), &record.trace).with_guests(self.packed(disk)?);
+        let file = RunFile::of(header.clone(), &record.trace).with_guests(self.packed(disk)?);
         let Self::Programs(servers) = self else { return Ok(file) };
         assert_eq!(file.head.body, Body::Events, "a saved run of programs has all its events");
 

@@ -329,7 +329,7 @@ fn guest_run_files(
     }
 
     let empty_trace = Trace::new(identity, Keep::Nothing);
-    let run_file = RunFile::of(header.store(), &empty_trace).with_guests(guests_in_run_file);
+    let run_file = RunFile::of(header.clone(), &empty_trace).with_guests(guests_in_run_file);
     files.push((run_path.to_owned(), run_file.write()));
     files
 }

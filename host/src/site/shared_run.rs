@@ -21,7 +21,7 @@ pub(crate) type Findings = (FailureAccount, Vec<u8>);
 pub(crate) fn record(nodes: &Nodes, header: &Header, identity: &[u8]) -> Result<RunFile, Error> {
     let record = nodes.run(header, identity, &nodes.disk(), Keep::All)?;
     let MaskedRun { file, still_visible } =
-        masked(RunFile::of(header.store(), &record.trace), &nodes.secrets(&header.plan.scenario))?;
+        masked(RunFile::of(header.clone(), &record.trace), &nodes.secrets(&header.plan.scenario))?;
 
     if !still_visible.is_empty() {
         let names = names(&still_visible);

@@ -97,7 +97,7 @@ impl Runner {
 
         let run_name = failures.first().map_or("lab", |failure| &failure.property);
         let (header, trace) = recording.run(run_name, seed, finding.as_ref());
-        Ok(Some(RunFile::of(header.store(), &trace)))
+        Ok(Some(RunFile::of(header.clone(), &trace)))
     }
 }
 

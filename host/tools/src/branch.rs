@@ -18,8 +18,10 @@
 use raftbox_event::Micros;
 use raftbox_event::units::Span;
 use raftbox_event::units::seconds;
-use raftbox_scenario::compat::stored::{Act, Plan, Scenario, Step, load_steps};
-use raftbox_scenario::step::When;
+use raftbox_scenario::compat::formats::migrate;
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::step::{Act, Step, When};
+use raftbox_scenario::{Scenario, WrongKey};
 use serde::{Deserialize, Serialize};
 
 /// The number of a branch in its tree, from 0.
@@ -154,7 +156,7 @@ impl Tree {
 
     fn add_intervention(&mut self, id: BranchId, events: u64, at: Micros, step: Step) -> Result<BranchId, Wrong> {
         let branch = self.branch(id)?.clone();
-        step.load().check(&self.scenario.load()).map_err(Wrong::Act)?;
+        step.check(&self.scenario).map_err(Wrong::Act)?;
 
         let is_earlier = |step: &Step| match step.when {
             When::After(when) => when <= events,
@@ -244,9 +246,11 @@ impl TryFrom<Raw> for Tree {
     type Error = String;
 
     fn try_from(Raw { scenario, seed, branches }: Raw) -> Result<Self, String> {
-        let checked = scenario
-            .load_checked()
-            .map_err(|wrong| format!("the scenario is wrong at {}: {}", wrong.key, wrong.what))?;
+        // A tree names no format, and the page of an earlier release may have stored it.
+        let wrong_scenario = |WrongKey { key, what }| format!("the scenario is wrong at {key}: {what}");
+        let scenario = migrate(scenario).map_err(wrong_scenario)?;
+        scenario.check().map_err(wrong_scenario)?;
+
         for (number, branch) in branches.iter().enumerate() {
             let wrong = |why| Wrong::Stored(number, why).to_string();
             let comes_later = |fork: Fork| fork.branch as usize >= number;
@@ -260,8 +264,8 @@ impl TryFrom<Raw> for Tree {
             if let Some(why) = why_name_is_invalid(&branch.name, others) {
                 return Err(Wrong::Name { name: branch.name.clone(), why }.to_string());
             }
-            checked
-                .check_steps("interventions", &load_steps(&branch.interventions))
+            scenario
+                .check_steps("interventions", &branch.interventions)
                 .map_err(|wrong| format!("branch {number}: {}", wrong.what))?;
         }
 

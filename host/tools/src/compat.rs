@@ -7,15 +7,9 @@
 //! | `failures` | `Outcome`, `Cause` and `Verdict`, whose failures are text |
 //! | `formats` | the quirks of old run files and share links |
 //! | `ledgers` | the quirks of old ledgers, and the names that runs had in them |
-//! | `plans` | the functions that take stored scenarios and plans |
-//! | `shrinking` | the shrinker for stored plans |
 
 #[cfg(not(target_family = "wasm"))]
 pub mod failures;
 pub mod formats;
 #[cfg(not(target_family = "wasm"))]
 pub(crate) mod ledgers;
-#[cfg(not(target_family = "wasm"))]
-pub mod plans;
-#[cfg(not(target_family = "wasm"))]
-pub mod shrinking;

@@ -18,7 +18,6 @@ use super::hunt::settings;
 use lacks::{ObservedFeatures, STALLED_DISK, reuses_node_id, without_refusals};
 use raftbox_event::trace::Keep;
 use raftbox_scenario::Declaration;
-use raftbox_scenario::compat::stored;
 use raftbox_scenario::judgement::{EXPECTATION, Failure, failures};
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::{LIBRARY, Mistake, Scenario, parted, variants};
@@ -73,7 +72,7 @@ pub struct Case {
     /// The name of the scenario, with its variant.
     pub name: String,
     /// The scenario.
-    pub scenario: stored::Scenario,
+    pub scenario: Scenario,
     /// The seed.
     pub seed: u64,
 }
@@ -115,7 +114,7 @@ fn scripted_cases() -> Result<Vec<Case>, Mistake> {
             // Some variants of situations show what happens with bad settings.
             let may_have_bad_settings = group == SITUATIONS_GROUP && scenario.node != base_settings;
             if expects_no_violation && !names_own_guest && !may_have_bad_settings {
-                cases.push(Case { group, name, scenario: scenario.store(), seed: 1 });
+                cases.push(Case { group, name, scenario, seed: 1 });
             }
         }
     }
@@ -123,7 +122,7 @@ fn scripted_cases() -> Result<Vec<Case>, Mistake> {
 }
 
 fn random_cases(name: &str, seeds: Range<u64>) -> Result<impl Iterator<Item = Case>, Mistake> {
-    let scenario = scenario(name, None)?.store();
+    let scenario = scenario(name, None)?;
     Ok(seeds.map(move |seed| Case { group: RANDOM_GROUP, name: name.into(), scenario: scenario.clone(), seed }))
 }
 
@@ -153,7 +152,7 @@ impl Case {
         interrupted: &AtomicBool,
     ) -> Result<Option<Verdict>, Abort> {
         let runner = CaseRunner { engine, guest_hash, seed: self.seed, interrupted };
-        let mut header = runner.header(self.scenario.load());
+        let mut header = runner.header(self.scenario.clone());
 
         // Only a guest that declares it must cope with a removed node that returns with an empty disk.
         let forbids_reuse =
@@ -297,7 +296,7 @@ mod tests {
             assert!(cases.iter().filter(|case| case.group == group).count() > 5, "{group}");
         }
         for case in cases {
-            assert_eq!(scenario(&case.name, None).unwrap(), case.scenario.load(), "{}", case.name);
+            assert_eq!(scenario(&case.name, None).unwrap(), case.scenario, "{}", case.name);
             assert!(text_of(&case.name).is_none() || Scenario::built_in(&case.name, None).is_err(), "{}", case.name);
         }
     }

@@ -198,8 +198,11 @@ const STEPS_BETWEEN_MEMORY_CHECKS: u64 = 4_096;
 ///
 /// The inner result has the first difference, or else the outcome of the equal runs. That outcome is `None` if
 /// `interrupted` became true.
+///
+/// # Errors
+/// If an engine failed.
 #[inline(never)]
-pub(crate) fn twice_until<E: Engine<Turn>>(
+pub fn twice_until<E: Engine<Turn>>(
     engines: [Rc<E>; 2],
     header: &Header,
     interrupted: &AtomicBool,

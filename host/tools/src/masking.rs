@@ -31,7 +31,6 @@ use payloads::{Occurrence, Place};
 use raftbox_check::{Ruling, Status};
 use raftbox_event::EventNumber;
 use raftbox_explain::judged_run::JudgedRun;
-use raftbox_scenario::compat::stored;
 use raftbox_scenario::placeholder::{FAULTS_LEFT, REQUEST_IDS};
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::{Program, Scenario, Setting};
@@ -159,14 +158,14 @@ impl<'a> Masker<'a> {
         mask_json(&mut header, &Vec::from_iter(in_plan.map(|(secret, _)| secret)));
 
         let refusal = |reason: String| wrong(format!("cannot hide the values of `env` and `headers`: {reason}"));
-        let header: stored::Header = serde_json::from_value(header).map_err(|error| refusal(error.to_string()))?;
-        header.plan.scenario.load_checked().map_err(|mistake| refusal(mistake.what))?;
+        let header: Header = serde_json::from_value(header).map_err(|error| refusal(error.to_string()))?;
+        header.plan.scenario.check().map_err(|mistake| refusal(mistake.what))?;
         RunFile::read(&self.run.masked_as(header, body).write()).map_err(|broken| refusal(broken.to_string()))
     }
 }
 
 fn to_json(header: &Header) -> serde_json::Value {
-    serde_json::to_value(header.store()).expect("every field has a JSON form")
+    serde_json::to_value(header).expect("every field has a JSON form")
 }
 
 /// Returns the names of the settings that a value of `env` or `headers` uses.

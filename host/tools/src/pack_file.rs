@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 
 /// The first line of the files that this version writes.
 pub const FIRST_LINE: &str = "{\"raftbox_pack\":2}\n";
-/// The first line until release 0.1.7. Such a pack has the same layout, and only lacks later fields of the head.
+/// The first line until release 0.1.7. Such a pack has the same layout, and only its head has an older form.
 const FIRST_LINE_OF_FORMAT_1: &str = "{\"raftbox_pack\":1}\n";
 /// The most bytes of a pack, unpacked.
 const BYTES_MAX: usize = 2 << 30;

@@ -18,12 +18,11 @@
 
 mod guests;
 
-use crate::compat::formats::{RunFileQuirks, identity_in_head, keep_rules_of_0_1_7};
+use crate::compat::formats::{RunFileQuirks, identity_in_head, migrate_scenario};
 use raftbox_event::codec::Decoder;
 use raftbox_event::trace::{CHECKPOINT_EVENTS, Checkpoint, Digest, Keep, Trace};
 use raftbox_event::{Event, Micros};
 use raftbox_scenario::WrongKey;
-use raftbox_scenario::compat::stored;
 use raftbox_scenario::gzip;
 use raftbox_scenario::plan::{Header, sha256};
 use serde::{Deserialize, Serialize};
@@ -45,7 +44,7 @@ pub struct Head {
     /// The version of the format. The name of this field marks the file as a run file.
     pub raftbox_run: u32,
     /// The plan with all names and descriptions, and the guests of the run.
-    pub header: stored::Header,
+    pub header: Header,
     /// The events in the file: `events` for all, `causes` for only the inputs that repeat the run, or `plan` for none.
     pub body: Body,
     /// The digest of the whole run, unless the plan did not run.
@@ -183,7 +182,7 @@ pub struct RunFile {
 impl RunFile {
     /// Creates the file of a run, with the events that the trace contains.
     #[must_use]
-    pub fn of(header: stored::Header, trace: &Trace) -> Self {
+    pub fn of(header: Header, trace: &Trace) -> Self {
         let body = trace.segments().collect::<Vec<_>>().concat();
         let identity = if trace.identity().is_empty() { header.bytes() } else { trace.identity().to_vec() };
         let head = Head {
@@ -205,7 +204,7 @@ impl RunFile {
 
     /// Returns the same run with a masked header and masked events, which must have the same lengths as its own.
     #[cfg(not(target_family = "wasm"))]
-    pub(crate) fn masked_as(&self, header: stored::Header, body: Vec<u8>) -> Self {
+    pub(crate) fn masked_as(&self, header: Header, body: Vec<u8>) -> Self {
         let identity = header.bytes();
         let mut hasher = Xxh3::new();
         hasher.update(&identity);
@@ -227,10 +226,10 @@ impl RunFile {
         Self { head, identity, body, guests: Vec::new() }
     }
 
-    /// Returns the header, converted from its stored type to the current one.
+    /// Returns its header.
     #[must_use]
     pub fn header(&self) -> Header {
-        self.head.header.load()
+        self.head.header.clone()
     }
 
     /// Adds guests to the file, so that every raftbox can run it again.
@@ -284,11 +283,8 @@ impl RunFile {
 
         let unterminated = || foreign("its first line has no end; the file may be incomplete");
         let (first_line, rest) = split_line(bytes).ok_or_else(unterminated)?;
-        let mut head = Self::read_head(first_line)?;
+        let head = Self::read_head(first_line)?;
         let quirks = RunFileQuirks::from_format(head.raftbox_run);
-        if quirks.implies_rules_of_0_1_7 {
-            keep_rules_of_0_1_7(&mut head.header);
-        }
 
         let (identity, rest) = if quirks.has_identity_in_head {
             (identity_in_head(first_line).ok_or_else(|| foreign("its first line has no header"))?, rest)
@@ -327,7 +323,7 @@ impl RunFile {
         }
 
         let wrong = |what: String| Broken::Plan { key: "its first line".into(), what };
-        let head: Head = serde_json::from_slice(line).map_err(|error| wrong(error.to_string()))?;
+        let mut head: Head = serde_json::from_slice(line).map_err(|error| wrong(error.to_string()))?;
         if head.header.abi != raftbox_abi::VERSION {
             let theirs = head.header.abi;
             let ours = raftbox_abi::VERSION;
@@ -340,10 +336,13 @@ impl RunFile {
         }
 
         let wrong_plan = |WrongKey { key, what }| Broken::Plan { key, what };
-        let scenario = head.header.plan.scenario.load_checked().map_err(wrong_plan)?;
-        scenario
-            .check_steps("interventions", &stored::load_steps(&head.header.plan.interventions))
-            .map_err(wrong_plan)?;
+        if RunFileQuirks::from_format(head.raftbox_run).has_old_scenario {
+            head.header.plan.scenario = migrate_scenario(head.header.plan.scenario).map_err(wrong_plan)?;
+        }
+
+        let plan = &head.header.plan;
+        plan.scenario.check().map_err(wrong_plan)?;
+        plan.scenario.check_steps("interventions", &plan.interventions).map_err(wrong_plan)?;
         if head.header.guests.is_empty() {
             return Err(Broken::Plan { key: "guests".into(), what: "there is no guest".into() });
         }

@@ -31,10 +31,12 @@ use crate::run_file::RunFile;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use raftbox_event::trace::Digest;
+use raftbox_scenario::compat::formats::{have_same_packed_keys, migrate, packed_json};
 use raftbox_scenario::compat::kept_releases::{self, RELEASES, Release};
-use raftbox_scenario::compat::stored::{Header, Plan, Scenario, Step, load_steps};
+use raftbox_scenario::plan::{Header, Plan};
+use raftbox_scenario::step::Step;
 use raftbox_scenario::step::encode::{Pack as _, Reader};
-use raftbox_scenario::{Library, Mistake, WrongKey, parted, step};
+use raftbox_scenario::{Library, Mistake, Scenario, WrongKey, parted};
 use raftbox_scenario::{has_all_required_fields, strip};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -186,7 +188,7 @@ impl Written {
     /// Returns the identity of the shared run, with which its digest starts.
     #[must_use]
     pub fn identity(&self, header: &Header) -> Vec<u8> {
-        header.load().identity(self.format)
+        header.identity(self.format)
     }
 
     /// Returns the link as a text.
@@ -197,10 +199,10 @@ impl Written {
 
     /// Returns the binary form of the link, with a scenario that refers to no built-in scenario or profile.
     pub(crate) fn self_contained_bytes(&self) -> Vec<u8> {
-        self.to_bytes(|_, scenario| pack_whole_scenario(scenario))
+        self.to_bytes(|_, quirks, scenario| pack_whole_scenario(quirks, scenario))
     }
 
-    fn to_bytes(&self, pack_scenario: fn(Library<'_>, &Scenario) -> Vec<u8>) -> Vec<u8> {
+    fn to_bytes(&self, pack_scenario: fn(Library<'_>, LinkQuirks, &Scenario) -> Vec<u8>) -> Vec<u8> {
         let Self { link: ShareLink { plan, guest, digest, cursor }, format } = self;
         let mut out = vec![*format];
         plan.seed.pack(&mut out);
@@ -209,12 +211,13 @@ impl Written {
         out.extend(digest.iter().flatten());
         cursor.map_or(0, |event| event.saturating_add(1)).pack(&mut out);
 
-        let pack_with = |library: Library<'_>| pack_scenario(library, &plan.scenario);
-        if let Some(release) = LinkQuirks::from_format(*format).implied_release {
+        let quirks = LinkQuirks::from_format(*format);
+        let pack_with = |library: Library<'_>| pack_scenario(library, quirks, &plan.scenario);
+        if let Some(release) = quirks.implied_release {
             out.extend(release.texts().with(pack_with));
         } else {
             // A run of an earlier release can be shorter in terms of that release's scenarios.
-            out.extend_from_slice(&hash(&plan.scenario));
+            out.extend_from_slice(&hash(quirks, &plan.scenario));
             let by_release = kept_releases::with_guest(*guest).map(|release| release.texts().with(pack_with));
             let shortest = by_release.into_iter().chain([pack_with(Library::CURRENT)]).min_by_key(Vec::len);
             out.extend(shortest.into_iter().flatten());
@@ -267,20 +270,23 @@ impl Written {
         let unknown = |what: &str| Broken::Unknown(what.into());
         let LinkHead { seed, guest, digest, cursor, version } =
             LinkHead::unpack(quirks, from).ok_or_else(|| unknown("its head"))?;
-        let scenario = unpack_scenario(from, today, guest, version)?;
+        let scenario = unpack_scenario(from, today, quirks, guest, version)?;
         let interventions = unpack_steps(from)?;
         if !from.0.is_empty() {
             return Err(unknown("the data after its end"));
         }
 
-        let invalid_plan = |WrongKey { key, what }| Broken::Plan { key, what };
-        let checked = scenario.load_checked().map_err(invalid_plan)?;
+        scenario.check().map_err(invalid_plan)?;
         if let Some(module) = scenario.modules().next() {
             return Err(Broken::Module(module.into()));
         }
-        checked.check_steps("interventions", &load_steps(&interventions)).map_err(invalid_plan)?;
+        scenario.check_steps("interventions", &interventions).map_err(invalid_plan)?;
         Ok(ShareLink { plan: Plan { scenario, seed, interventions }, guest, digest, cursor })
     }
+}
+
+fn invalid_plan(WrongKey { key, what }: WrongKey) -> Broken {
+    Broken::Plan { key, what }
 }
 
 /// The fields of a link between its format and its scenario.
@@ -342,7 +348,7 @@ fn pack_steps(steps: &[Step], out: &mut Vec<u8>) {
     (steps.len() as u64).pack(out);
     let mut before = [0; 2];
     for step in steps {
-        step.load().pack(&mut before, out);
+        step.pack(&mut before, out);
     }
 }
 
@@ -352,40 +358,45 @@ fn unpack_steps(from: &mut Reader<'_>) -> Result<Vec<Step>, Broken> {
     let mut before = [0; 2];
     let mut steps = Vec::new();
     for number in 1..=count {
-        let step = step::Step::unpack(&mut before, from).ok_or_else(|| unknown(number))?;
+        let step = Step::unpack(&mut before, from).ok_or_else(|| unknown(number))?;
         let wrong = |what| Broken::Plan { key: format!("step {number}"), what };
-        steps.push(step.map_err(wrong)?.store());
+        steps.push(step.map_err(wrong)?);
     }
     Ok(steps)
 }
 
 /// Returns the first bytes of a hash of a scenario. The hash includes everything that determines its runs.
-fn hash(scenario: &Scenario) -> [u8; 4] {
+fn hash(quirks: LinkQuirks, scenario: &Scenario) -> [u8; 4] {
     let plan = Plan { scenario: scenario.clone(), seed: 0, interventions: Vec::new() };
-    let [hash @ .., _, _, _, _] = xxh3_64(&Header::by(plan, Vec::new()).bytes_of_format_2()).to_be_bytes();
+    let identity = Header::by(plan, Vec::new()).identity(quirks.format_of_hashed_identity);
+    let [hash @ .., _, _, _, _] = xxh3_64(&identity).to_be_bytes();
     hash
 }
 
-fn pack_scenario(library: Library<'_>, scenario: &Scenario) -> Vec<u8> {
+fn pack_scenario(library: Library<'_>, quirks: LinkQuirks, scenario: &Scenario) -> Vec<u8> {
     let mut out = Vec::new();
     let known = library.scenarios.iter().any(|(name, _)| *name == parted(&scenario.name).0);
-    if known && library.built_in(&scenario.name, None) == Ok(scenario.load()) {
+    if known && library.built_in(&scenario.name, None).as_ref() == Ok(scenario) {
         kind::BUILT_IN.pack(&mut out);
         scenario.name.pack(&mut out);
-    } else if let Some(text) = difference(library, scenario) {
+    } else if let Some(text) = difference(library, quirks, scenario) {
         kind::DIFFERENCE.pack(&mut out);
         text.pack(&mut out);
         pack_steps(&scenario.step, &mut out);
     } else {
-        return pack_whole_scenario(scenario);
+        return pack_whole_scenario(quirks, scenario);
     }
     out
 }
 
-fn pack_whole_scenario(scenario: &Scenario) -> Vec<u8> {
+fn pack_whole_scenario(quirks: LinkQuirks, scenario: &Scenario) -> Vec<u8> {
     let mut out = Vec::new();
     kind::WHOLE.pack(&mut out);
-    serde_json::to_string(scenario).expect("every field has a JSON form").pack(&mut out);
+    if quirks.has_packed_keys {
+        packed_json(scenario).pack(&mut out);
+    } else {
+        serde_json::to_string(scenario).expect("every field has a JSON form").pack(&mut out);
+    }
     out
 }
 
@@ -401,6 +412,7 @@ enum ScenarioVersion {
 fn unpack_scenario(
     from: &mut Reader<'_>,
     today: Library<'_>,
+    quirks: LinkQuirks,
     guest: [u8; 4],
     version: ScenarioVersion,
 ) -> Result<Scenario, Broken> {
@@ -411,16 +423,16 @@ fn unpack_scenario(
 
     let read = |library: Library<'_>| {
         let mistake = |mistake: Mistake| Broken::Plan { key: "its scenario".into(), what: mistake.what };
-        match kind {
-            kind::BUILT_IN => library.built_in(&text, None).map(|scenario| scenario.store()).map_err(mistake),
+        let scenario = match kind {
+            kind::BUILT_IN => library.built_in(&text, None).map_err(mistake)?,
             kind::DIFFERENCE => {
-                let scenario = library.read_stored("link", &text).map_err(mistake)?;
-                Ok(Scenario { step: steps.clone(), ..scenario })
+                Scenario { step: steps.clone(), ..library.read_unchecked("link", &text).map_err(mistake)? }
             }
             kind::WHOLE => serde_json::from_slice(text.as_bytes())
-                .map_err(|error| Broken::Plan { key: "its scenario".into(), what: error.to_string() }),
-            _ => Err(unknown("its scenario")),
-        }
+                .map_err(|error| Broken::Plan { key: "its scenario".into(), what: error.to_string() })?,
+            _ => return Err(unknown("its scenario")),
+        };
+        if quirks.has_packed_keys { migrate(scenario).map_err(invalid_plan) } else { Ok(scenario) }
     };
 
     let read_in_release = |release: &Release| release.texts().with(read);
@@ -430,7 +442,7 @@ fn unpack_scenario(
     };
 
     let has_wanted_hash =
-        |scenario: &Result<Scenario, Broken>| scenario.as_ref().is_ok_and(|scenario| hash(scenario) == wanted);
+        |scenario: &Result<Scenario, Broken>| scenario.as_ref().is_ok_and(|scenario| hash(quirks, scenario) == wanted);
     if let Some(scenario) = kept_releases::with_guest(guest).map(read_in_release).filter(has_wanted_hash) {
         return scenario;
     }
@@ -444,20 +456,20 @@ fn unpack_scenario(
 
 /// Returns the differences between a scenario and its profile as TOML, without the steps. Returns `None` if the
 /// scenario lacks a value that its profile has, because TOML cannot express this.
-fn difference(library: Library<'_>, scenario: &Scenario) -> Option<String> {
+fn difference(library: Library<'_>, quirks: LinkQuirks, scenario: &Scenario) -> Option<String> {
     let without_steps = Scenario { step: Vec::new(), ..scenario.clone() };
-    let base = library.read("profile", "", None, Some(&scenario.profile)).ok()?.store();
-    let mut table = toml::Table::try_from(&without_steps).ok()?;
-    strip(&mut table, &toml::Table::try_from(&base).ok()?);
+    let base = library.read("profile", "", None, Some(&scenario.profile)).ok()?;
+    let mut table = without_steps.to_table().ok()?;
+    strip(&mut table, &base.to_table().ok()?);
     table.insert("profile".into(), scenario.profile.clone().into());
 
     // A link in the format of an earlier release must also open in that release.
-    if !has_all_required_fields(&table) {
+    if quirks.has_packed_keys && !(has_all_required_fields(&table) && have_same_packed_keys(scenario, &base)) {
         return None;
     }
 
     let text = toml::to_string(&table).ok()?;
-    (library.read("link", &text, None, None) == Ok(without_steps.load())).then_some(text)
+    (library.read("link", &text, None, None) == Ok(without_steps)).then_some(text)
 }
 
 #[cfg(test)]

@@ -32,7 +32,7 @@ use raftbox_check::{Checkers, Observed, Verdict};
 use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::{Alteration, Cause, Effect, Encoder, Endpoint, Event, MessageName, Micros, Moot};
 use raftbox_explain::view::Recording;
-use raftbox_scenario::compat::stored::Scenario;
+use raftbox_scenario::Scenario;
 
 /// The events so far, and the current time.
 pub(crate) struct HandwrittenRun {
@@ -49,7 +49,7 @@ impl HandwrittenRun {
 
     /// Returns the run so far.
     pub(crate) fn recording(&self) -> Recording {
-        let mut recording = Recording::new(&Scenario { nodes: self.nodes, ..Scenario::default() });
+        let mut recording = Recording::of(&Scenario { nodes: self.nodes, ..Scenario::default() });
         recording.follow(&self.trace, |datagram| Some(String::from_utf8_lossy(datagram).into_owned()));
         recording
     }

@@ -30,8 +30,9 @@ use raftbox_explain::view::film::line::Weight;
 use raftbox_explain::view::film::{Film, Speed};
 use raftbox_explain::view::message::Shape;
 use raftbox_explain::view::picture::Picture;
-use raftbox_explain::view::{Recording, diff, program};
-use raftbox_scenario::compat::stored::{Plan, Program, Scenario};
+use raftbox_explain::view::{Recording, diff};
+use raftbox_scenario::plan::Plan;
+use raftbox_scenario::{Program, Scenario};
 
 /// The number of the machine C1. Client machines are numbered after all possible servers.
 const CLIENT: u32 = SERVERS_MAX + 1;
@@ -113,7 +114,7 @@ fn events() -> Trace {
 /// Returns the recording of those events. It includes their [`Account`], which has the verdicts of the checkers.
 fn record_run() -> Recording {
     let trace = events();
-    let mut recording = Recording::new(&scenario());
+    let mut recording = Recording::of(&scenario());
     recording.follow(&trace, datagram::describe);
     recording.finish();
     let account = Account::of(&plan(), trace.iter());

@@ -3,8 +3,7 @@
 
 use crate::header;
 use raftbox_event::units::{Size, Span};
-use raftbox_scenario::compat::stored::Header;
-use raftbox_scenario::plan::sha256;
+use raftbox_scenario::plan::{Header, sha256};
 
 /// Returns the idle guest below with code for four places: one more import, the start of `wake` and of `buffer`, and
 /// more functions.

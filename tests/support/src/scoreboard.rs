@@ -5,17 +5,16 @@
 //! for as long as it still fails. Each result has a control: the correct built-in node must pass the same run.
 
 use crate::accounts::true_account;
-use crate::{on_all_cores, wasmtime, wasmtime_of};
+use crate::{on_all_cores, shrink, wasmtime, wasmtime_of};
 use raftbox_explain::failure::FailureAccount;
 use raftbox_mutants::{Mutant, all, build, here};
-use raftbox_scenario::compat::released::failures::Broken as Violation;
-use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
-use raftbox_scenario::judgement::EXPECTATION;
-use raftbox_scenario::plan::sha256;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::judgement::{EXPECTATION, Failure};
+use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_sim::engine::wasmtime::Wasmtime;
 use raftbox_sim::world::turn::Turn;
-use raftbox_tools::compat::plans::judge;
-use raftbox_tools::compat::shrinking::{Shrunk, shrink};
+use raftbox_tools::hunt::judge;
+use raftbox_tools::shrink::Shrunk;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;
@@ -27,7 +26,7 @@ const FALLBACK_SEEDS: u64 = 3_000;
 const STEPS_MAX: usize = 40;
 
 /// Whether a failure violates a property at some event. A scenario's unmet expectation does not count.
-fn is_violation(broken: &Violation) -> bool {
+fn is_violation(broken: &Failure) -> bool {
     broken.event.is_some() && broken.property != EXPECTATION
 }
 
@@ -63,7 +62,7 @@ pub struct Found {
 impl Found {
     /// Checks that the built-in node violates nothing in this run.
     fn check_control(self) -> Result<Self, String> {
-        let broken = judge(wasmtime(), &self.header).map_err(|abort| abort.to_string())?.broken;
+        let broken = judge(wasmtime(), &self.header).map_err(|abort| abort.to_string())?.failures;
         match broken.iter().find(|broken| is_violation(broken)) {
             Some(broken) => Err(format!("the built-in node breaks {} as well", broken.property)),
             None => Ok(self),
@@ -95,7 +94,7 @@ impl<'a> Broken<'a> {
         for seed in seeds {
             let plan = Plan { scenario: self.scenario.clone(), seed, interventions: Vec::new() };
             let header = Header::new(plan, self.sha256.clone());
-            let broken = judge(Rc::clone(&self.engine), &header).map_err(|abort| abort.to_string())?.broken;
+            let broken = judge(Rc::clone(&self.engine), &header).map_err(|abort| abort.to_string())?.failures;
             let violations: Vec<_> = broken.into_iter().filter(is_violation).collect();
             if violations.iter().any(|broken| broken.property == self.mutant.property) {
                 return Ok(Some(Found { header, first: violations[0].property.clone() }));
@@ -129,7 +128,7 @@ impl<'a> Broken<'a> {
     /// # Errors
     /// Those of [`known`](Self::known), or if a line of the explanation is not true.
     pub fn account(&self, change: impl FnOnce(&mut FailureAccount)) -> Result<FailureAccount, String> {
-        true_account(Rc::clone(&self.engine), &self.known()?.header.load(), change)
+        true_account(Rc::clone(&self.engine), &self.known()?.header, change)
     }
 
     /// Shrinks the known run, and returns the number of steps that are left.
@@ -141,7 +140,7 @@ impl<'a> Broken<'a> {
         let shrunk = self.shrink(&found)?;
         let steps = shrunk.len();
         let good = Header { plan: shrunk.plan, ..found.header };
-        let broken = judge(wasmtime(), &good).map_err(|abort| abort.to_string())?.broken;
+        let broken = judge(wasmtime(), &good).map_err(|abort| abort.to_string())?.failures;
         match broken.iter().find(|broken| broken.property == self.mutant.property) {
             Some(broken) => Err(format!("the built-in node breaks it as well: {broken:?}")),
             None if steps >= STEPS_MAX => Err(format!("{steps} steps are left")),

@@ -9,12 +9,11 @@ use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::trace::{Keep, causes, difference};
 use raftbox_event::units::Span;
 use raftbox_event::{Alteration, Endpoint, Event, MessageName};
-use raftbox_scenario::compat::stored::{Act, Header, Step};
+use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::{
-    Ask, CrashPoint, Jump, Later, Mail, Name, Question, ReadMode, Survive, Sync, Syncs, Target, When,
+    Act, Ask, CrashPoint, Jump, Later, Mail, Name, Question, ReadMode, Step, Survive, Sync, Syncs, Target, When,
 };
-use raftbox_sim::compat::plans::replay;
-use raftbox_sim::simulation::Simulation;
+use raftbox_sim::simulation::{Simulation, replay};
 use raftbox_test_support::{finished, header, native, run, wasmtime};
 
 /// Generates random interventions for a cluster of five nodes and three clients.
@@ -148,7 +147,7 @@ fn whatever_is_done_to_a_run_its_causes_make_it_again_and_nothing_is_violated() 
         let header = meddled(seed);
         let (record, _) = run(native(), &header, Keep::All).unwrap();
         let causes = causes(record.trace.iter());
-        let (again, _) = replay(native(), &header, &causes, Keep::All, |_| ()).unwrap();
+        let (again, _) = replay(native(), &header, &header.bytes(), &causes, Keep::All, |_, _| ()).unwrap();
         assert_eq!(difference(record.trace.iter(), again.trace.iter()), None, "seed {seed}");
         for (property, verdict) in record.checkers.verdicts() {
             let violated = verdict.is_violated();
@@ -204,8 +203,7 @@ fn a_split_vote_of_an_earlier_release_still_counts_a_spare() {
     });
     let act = Act::SplitVote(vec![Target::Node(1), Target::Node(2)]);
     header.plan.interventions.push(Step { when: When::At(Span(100_000)), act });
-    let mut simulation =
-        Simulation::with_identity(native(), &header, &header.bytes_of_format_3(), Keep::Nothing).unwrap();
+    let mut simulation = Simulation::start_as(native(), &header, &header.identity(3), Keep::Nothing).unwrap();
     simulation.run().unwrap();
     assert_eq!(simulation.remarks()[0].why, "ignored: S1 would win with 3 of 5 votes; add a candidate");
 }

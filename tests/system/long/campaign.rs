@@ -9,8 +9,8 @@ use raftbox_check::{Observed, Verdict};
 use raftbox_event::trace::{Digest, Keep};
 use raftbox_event::units::Span;
 use raftbox_event::{Cause, Effect, Endpoint, Event};
-use raftbox_scenario::compat::stored::{Act, Header, Step};
-use raftbox_scenario::step::{Ask, Name, Question, Target, When};
+use raftbox_scenario::plan::Header;
+use raftbox_scenario::step::{Act, Ask, Name, Question, Step, Target, When};
 use raftbox_scenario::{Setting, Version};
 use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::{header, native, seed_count, wasmtime};
@@ -36,7 +36,7 @@ struct Counts {
 fn run(header: &Header) -> (Digest, Counts) {
     // The auditor is raftbox's own checking client, and has the last number. Its operations do not count.
     let (faults, auditor) = (&header.plan.scenario.faults, header.clients());
-    let mut simulation = Simulation::new(wasmtime(), header, Keep::Nothing).unwrap();
+    let mut simulation = Simulation::start(wasmtime(), header, Keep::Nothing).unwrap();
     let (mut counts, mut configurations, mut committed) = (Counts::default(), BTreeSet::new(), 0);
     let mut acknowledged = [BTreeSet::new(), BTreeSet::new(), BTreeSet::new()];
     let mut see = |observed: &Observed<'_>| {
@@ -192,7 +192,7 @@ fn chaos_with_everything_violates_nothing() {
 fn ten_minutes_of_work_never_fill_a_log() {
     let header = header("endurance", 1, |_| ());
     assert_eq!(header.plan.scenario.duration, Span(600_000_000));
-    let mut simulation = Simulation::new(native(), &header, Keep::Nothing).unwrap();
+    let mut simulation = Simulation::start(native(), &header, Keep::Nothing).unwrap();
     let (mut refused, mut snapshots) = (0, 0);
     let mut see = |observed: &Observed<'_>| match observed.note.map(|note| &note.body) {
         Some(Body::Refused { refusal: Refusal::LogFull { .. } | Refusal::Uncommitted { .. }, .. }) => refused += 1,

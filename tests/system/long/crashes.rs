@@ -13,8 +13,8 @@ use raftbox_event::trace::Keep;
 use raftbox_event::units::{Span, Spans};
 use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, NodeId};
 use raftbox_scenario::Setting;
-use raftbox_scenario::compat::stored::{Act, Header, Step};
-use raftbox_scenario::step::{CrashPoint, Survive, Target, When};
+use raftbox_scenario::plan::Header;
+use raftbox_scenario::step::{Act, CrashPoint, Step, Survive, Target, When};
 use raftbox_test_support::{header, native, run};
 
 /// The start and the end of S3's isolation, in microseconds.

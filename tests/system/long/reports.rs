@@ -3,8 +3,8 @@
 
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::situations::{assert_met, with_variants};
-use raftbox_tools::compat::plans::scenario;
 use raftbox_tools::conformance::REPORTS;
+use raftbox_tools::conformance::scenario;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::ops::Range;

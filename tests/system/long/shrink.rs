@@ -8,12 +8,12 @@
 
 use raftbox_event::trace::Keep;
 use raftbox_event::units::{Span, Spans};
-use raftbox_scenario::compat::stored::{Header, Scenario};
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::Header;
 use raftbox_scenario::{Recurring, Setting};
-use raftbox_test_support::{first_difference, header, header_of, run, wasmtime};
-use raftbox_tools::compat::plans::judge;
-use raftbox_tools::compat::shrinking::{Shrunk, materialized, shrink, shrink_until, told};
-use raftbox_tools::shrink::shrink_on;
+use raftbox_test_support::{first_difference, header, header_of, run, shrink, wasmtime};
+use raftbox_tools::hunt::judge;
+use raftbox_tools::shrink::{Shrunk, materialized, shrink_on, shrink_until, told};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Returns a run of `chaos` with disks that lie: they acknowledge a sync without saving the data.
@@ -35,7 +35,7 @@ fn of(header: &Header, shrunk: &Shrunk) -> Header {
 fn violating(header: impl Fn(u64) -> Header) -> (Header, String) {
     let found = (0..100).find_map(|seed| {
         let header = header(seed);
-        let broken = judge(wasmtime(), &header).unwrap().broken;
+        let broken = judge(wasmtime(), &header).unwrap().failures;
         let first = broken.into_iter().find(|broken| broken.event.is_some())?;
         Some((header, first.property))
     });
@@ -43,7 +43,11 @@ fn violating(header: impl Fn(u64) -> Header) -> (Header, String) {
 }
 
 fn violates(header: &Header, property: &str) -> bool {
-    judge(wasmtime(), header).unwrap().broken.iter().any(|broken| broken.property == property && broken.event.is_some())
+    judge(wasmtime(), header)
+        .unwrap()
+        .failures
+        .iter()
+        .any(|broken| broken.property == property && broken.event.is_some())
 }
 
 #[test]
@@ -109,17 +113,15 @@ fn each_better_result_is_reported_and_threads_change_none() {
     let (header, property) = violating(lies);
     let results = |threads| {
         let mut better = Vec::new();
-        let progress =
-            &mut |best: &raftbox_tools::shrink::Shrunk, is_new: bool| better.extend(is_new.then(|| best.plan.clone()));
-        let last =
-            shrink_on(threads, &|| Ok((wasmtime(), None)), &header.load(), None, progress, &AtomicBool::new(false));
+        let progress = &mut |best: &Shrunk, is_new: bool| better.extend(is_new.then(|| best.plan.clone()));
+        let last = shrink_on(threads, &|| Ok((wasmtime(), None)), &header, None, progress, &AtomicBool::new(false));
         assert_eq!(Some(&last.unwrap().unwrap().plan), better.last());
         better
     };
     let better = results(1);
     assert!(
         better.len() > 2
-            && better.iter().all(|plan| violates(&Header { plan: plan.store(), ..header.clone() }, &property))
+            && better.iter().all(|plan| violates(&Header { plan: plan.clone(), ..header.clone() }, &property))
     );
     assert_eq!(results(3), better);
 }

@@ -28,8 +28,10 @@ fn run_files_of_each_release_open_with_their_node_and_their_digest() {
                 let recorded = run.head.digest.unwrap().to_string();
                 page.pick(&folder, "#open", &name, &bytes);
                 page.wait_for("#digest", &recorded);
-                // If a run has today's header bytes and today's node, the page cannot know that it is old.
-                if run.identity() == run.head.header.bytes() && release.guest == sha256(raftbox_guest_bytes::BYTES) {
+                // If a run has today's rules and today's node, the page cannot know that it is old.
+                let header = &run.head.header;
+                let has_current_rules = header.format_of(run.identity()) >= header.first_format_with_same_run();
+                if has_current_rules && release.guest == sha256(raftbox_guest_bytes::BYTES) {
                     continue;
                 }
                 let told = format!("recorded by raftbox {}", release.version);

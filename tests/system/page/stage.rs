@@ -7,7 +7,7 @@ use super::browser::Browser;
 use raftbox::cli::serve::{Server, Site};
 use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
-use raftbox_scenario::compat::stored::Header;
+use raftbox_scenario::plan::Header;
 use raftbox_test_support::{header, run};
 use raftbox_tools::run_file::RunFile;
 use serde_json::{Value, json};

@@ -56,9 +56,9 @@ impl Linked {
     /// Returns its plan as a run file.
     #[must_use]
     pub fn file(&self) -> Vec<u8> {
-        let header = Header::by(self.written.link.plan.load(), self.guests.clone());
+        let header = Header::by(self.written.link.plan.clone(), self.guests.clone());
         let trace = Trace::new(&header.identity(self.written.format), Keep::Nothing);
-        RunFile::of(header.store(), &trace).write()
+        RunFile::of(header.clone(), &trace).write()
     }
 
     /// Returns the number of events before the moment to show.
@@ -102,7 +102,7 @@ pub fn share(file: &[u8], events: u64, digest: &str) -> Result<String, JsError> 
 
     let format = header.format_of(run.identity());
     let guest = header.guests.first().cloned().unwrap_or_default();
-    let link = ShareLink { cursor: events.checked_sub(1), ..ShareLink::new(header.plan.store(), &guest) };
+    let link = ShareLink { cursor: events.checked_sub(1), ..ShareLink::new(header.plan.clone(), &guest) };
     let link = match digest.parse::<Digest>() {
         Ok(digest) => link.with_digest(digest),
         Err(_) => link,

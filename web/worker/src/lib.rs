@@ -27,5 +27,5 @@ use raftbox_tools::run_file::RunFile;
 
 /// Returns the plan file of a run whose digest starts with `identity`.
 fn plan_file(header: &Header, identity: &[u8]) -> Vec<u8> {
-    RunFile::of(header.store(), &Trace::new(identity, Keep::Nothing)).write()
+    RunFile::of(header.clone(), &Trace::new(identity, Keep::Nothing)).write()
 }

@@ -176,6 +176,6 @@ pub fn link_of_scenario(
     let (mut scenario, _) = experiment::read(FILE, text, guest.is_none())?;
     scenario.duration = duration.map_or(scenario.duration, Span);
     let plan = Plan { scenario, seed, interventions: Vec::new() };
-    let link = ShareLink::new(plan.store(), &guest.unwrap_or_else(built_in_hash));
+    let link = ShareLink::new(plan.clone(), &guest.unwrap_or_else(built_in_hash));
     Ok(share_link::within_limit(link.encode())?)
 }

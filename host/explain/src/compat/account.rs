@@ -11,7 +11,7 @@ use crate::view::Recording;
 use crate::view::film::narration::Narration;
 use raftbox_check::{Contradiction, Ruling, Verdict};
 use raftbox_event::{Event, Micros};
-use raftbox_scenario::compat::stored::Plan;
+use raftbox_scenario::plan::Plan;
 
 /// An account of a run of programs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -53,7 +53,7 @@ impl Account {
     /// Reads the events of a run.
     #[must_use]
     pub fn of<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
-        Self::store(JudgedRun::from_program_run(&plan.load(), events))
+        Self::store(JudgedRun::from_program_run(plan, events))
     }
 
     /// Adds the server that answered it to the text of each operation.

@@ -11,8 +11,8 @@ use raftbox_check::{Breach, Checkers, Ruling, Verdict};
 use raftbox_event::{Event, EventNumber, Micros};
 use raftbox_observe::EventRef;
 use raftbox_scenario::compat::released::failures::Broken;
-use raftbox_scenario::compat::stored::Plan;
 use raftbox_scenario::judgement::{EXPECTATION, Failure};
+use raftbox_scenario::plan::Plan;
 
 /// Returns the failure that an account would explain: the first one with an event. A failed expectation and a failed
 /// check of determinism do not count.
@@ -45,7 +45,7 @@ impl Evidence {
     #[must_use]
     pub fn of<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>, failure: Option<&Broken>) -> Self {
         let breach = failure.and_then(|failure| Failure::load(failure).breach);
-        Self::collect(&plan.load(), events, breach.as_ref(), &mut |_| None)
+        Self::collect(plan, events, breach.as_ref(), &mut |_| None)
     }
 }
 

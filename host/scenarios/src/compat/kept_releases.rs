@@ -114,9 +114,8 @@ impl Release {
         let [origin_today, origin_then] = read_in_both(&|library| library.built_in(&scenario.name, profile))
             .or_else(|| read_in_both(&|library| library.read("", "", None, profile)))?;
 
-        let to_table = |scenario: &Scenario| toml::Table::try_from(scenario).ok();
-        let mut result = to_table(&origin_then)?;
-        rebase(&to_table(&origin_today)?, &to_table(scenario)?, &mut result);
+        let mut result = origin_then.to_table().ok()?;
+        rebase(&origin_today.to_table().ok()?, &scenario.to_table().ok()?, &mut result);
         crate::reader::read(&result.into()).ok()
     }
 

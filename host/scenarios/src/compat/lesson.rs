@@ -24,7 +24,6 @@ mod focus;
 pub use file::{LessonFile, Scene};
 pub use focus::Focus;
 
-use crate::compat::stored;
 use crate::fact::{Fact, Facts};
 use crate::{Mistake, full_name};
 use raftbox_check::Verdict;
@@ -155,7 +154,7 @@ pub struct Goal {
     /// The fact that must be true.
     pub fact: Option<Fact>,
     /// A solution.
-    pub by: Vec<stored::Step>,
+    pub by: Vec<crate::step::Step>,
 }
 
 impl Lesson {
@@ -190,7 +189,7 @@ impl Goal {
     /// Returns [`by`](Self::by), converted from the released type of steps to the one that raftbox works on.
     #[must_use]
     pub fn steps(&self) -> Vec<crate::step::Step> {
-        stored::load_steps(&self.by)
+        self.by.clone()
     }
 
     /// The name of the scenario or variant of the task, for the lesson with this name.

@@ -2,4 +2,3 @@
 //! Each converts its arguments, and calls the function that has replaced it.
 
 pub mod failures;
-pub mod plans;

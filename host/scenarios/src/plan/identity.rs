@@ -2,41 +2,49 @@
 //!
 //! The run's *digest*, a hash of all events, starts with the identity. So people may rename a scenario, rewrite its
 //! description or change what they expect of it, and its digest stays.
+//!
+//! A link does not store its identity, so each later release must rebuild the same bytes. So the fields of a scenario
+//! keep their order, and a new field is left out of the JSON while it has its default.
 
 use super::{Header, Plan};
 use crate::fact::Fact;
 use crate::step::{Act, Step};
 use crate::{Scenario, Setting};
 
-/// The header without everything that only describes its run.
-pub(super) fn without_descriptions(header: &Header) -> Header {
-    let mut header = header.clone();
-    let Plan { scenario, interventions, .. } = &mut header.plan;
+impl Header {
+    /// Returns the header without everything that only describes its run.
+    pub(crate) fn without_descriptions(&self) -> Self {
+        let mut header = self.clone();
+        let Plan { scenario, interventions, .. } = &mut header.plan;
 
-    // Remove the names and the paths.
-    number_guests(scenario);
-    for text in [&mut scenario.name, &mut scenario.about, &mut scenario.profile] {
-        text.clear();
-    }
-    for program in scenario.top_level_programs_mut() {
-        program.remove_sources();
-    }
+        // Remove the names and the paths.
+        number_guests(scenario);
+        for text in [&mut scenario.name, &mut scenario.about, &mut scenario.profile] {
+            text.clear();
+        }
+        for program in scenario.top_level_programs_mut() {
+            program.remove_sources();
+        }
 
-    // Give each setting one spelling.
-    let version_settings = scenario.version.iter_mut().flat_map(|version| version.set.values_mut());
-    let drawn_settings = scenario.draw.values_mut().flatten();
-    for setting in scenario.node.values_mut().chain(version_settings).chain(drawn_settings) {
-        normalize(setting);
-    }
+        // Give each setting one spelling.
+        let version_settings = scenario.version.iter_mut().flat_map(|version| version.set.values_mut());
+        let drawn_settings = scenario.draw.values_mut().flatten();
+        for setting in scenario.node.values_mut().chain(version_settings).chain(drawn_settings) {
+            normalize(setting);
+        }
 
-    // Remove the expectations, and the data that only the checkers need.
-    scenario.expect = None;
-    scenario.election = None;
-    scenario.has_rules_of_0_1_7 = false;
-    for step in scenario.step.iter_mut().chain(interventions) {
-        expect_nothing(step);
+        // The pace has no effect of its own: it has scaled other keys.
+        scenario.faults.pace = None;
+
+        // Remove the expectations, and the data that only the checkers need.
+        scenario.expect = None;
+        scenario.election = None;
+        scenario.has_rules_of_0_1_7 = false;
+        for step in scenario.step.iter_mut().chain(interventions) {
+            expect_nothing(step);
+        }
+        header
     }
-    header
 }
 
 /// Replaces the names of guests by their indexes in the header's list of hashes.
@@ -126,21 +134,15 @@ mod tests {
         }
     }
 
-    #[test]
-    fn an_identity_of_each_format_is_known_and_read_again() {
-        let scenario = Scenario::read("mine", SCENARIO, None).unwrap();
-        let mut header = Header::new(Plan { scenario, seed: 7, interventions: Vec::new() }, "a".into());
-        assert_eq!(header.identity(6), header.identity(5), "a plan that format 6 does not affect keeps its digest");
+    /// An identity of format 7 with each kind of table. Never change it.
+    const IDENTITY: &str = include_str!("identity.json");
 
-        // Format 6 affects only a plan that heals a majority (`core`) and switches off a fault such as `pause`.
-        header.plan.scenario.faults.core = true;
-        header.plan.scenario.faults.without = vec!["pause".into()];
-        let identities = [1, 2, 3, 4, 5, 6].map(|format| header.identity(format));
-        for (format, identity) in (1..).zip(&identities) {
-            assert_eq!(header.format_of(identity), format);
-            assert_eq!(Header::from_identity(identity).unwrap().bytes(), header.bytes(), "format {format}");
-        }
-        assert_eq!(Header::from_identity(b"{\"rules\":3,}"), None);
+    #[test]
+    fn a_new_key_changes_no_identity() {
+        let identity = IDENTITY.trim_end();
+        let rebuilt = Header::from_identity(identity.as_bytes()).unwrap().identity(7);
+        let advice = "give the new field a default, and `skip_serializing_if` for that value";
+        assert_eq!(String::from_utf8(rebuilt).unwrap(), identity, "{advice}");
     }
 
     #[test]

@@ -10,6 +10,7 @@
 //! ```
 
 use super::form::{Form, TableSchema, header};
+use super::is_internal_key;
 use crate::mistake::{alternatives, locate, nearest};
 use serde::de::{self, Expected, Unexpected};
 use std::fmt;
@@ -154,10 +155,11 @@ impl ValueError {
             }
             ErrorKind::UnknownKey(keys) => {
                 let key = dotted(&path[path.len().saturating_sub(1)..]);
+                let keys = Vec::from_iter(keys.iter().copied().filter(|key| !is_internal_key(key)));
                 match (describe_owners(&key, tables), nearest(&key, keys.iter().copied())) {
                     (Some(owners), None) => format!("`{key}` belongs {owners}"),
                     (Some(owners), Some(near)) => format!("`{key}` belongs {owners}; or did you mean {near}?"),
-                    (None, _) => format!("unknown key `{key}`; {}", alternatives(&key, keys)),
+                    (None, _) => format!("unknown key `{key}`; {}", alternatives(&key, &keys)),
                 }
             }
         }

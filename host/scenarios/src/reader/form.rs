@@ -10,7 +10,7 @@
 //! ```
 
 use super::error::dotted;
-use super::{ErrorKind, PathPart, ValueError, read};
+use super::{ErrorKind, PathPart, ValueError, is_internal_key, read};
 use serde::de::{DeserializeOwned, Expected};
 use std::collections::VecDeque;
 use toml::value::Datetime;
@@ -129,7 +129,7 @@ pub(crate) fn table_schemas<T: DeserializeOwned>() -> Vec<TableSchema> {
         };
 
         let mut keys = Vec::new();
-        for &name in names {
+        for &name in names.iter().filter(|name| !is_internal_key(name)) {
             let key_path = child(PathPart::Key(name.into()));
             keys.push((name, form_at(&key_path)));
             queue.push_back(key_path);

@@ -298,6 +298,18 @@ mod tests {
     }
 
     #[test]
+    fn a_file_cannot_have_an_internal_key() {
+        let mistake = read("program.go = '.'\n_election = '1s'", None).unwrap_err();
+        assert!(mistake.starts_with("a:2:1: unknown key `_election`"), "{mistake}");
+        let mistake = read("election = '1s'", None).unwrap_err();
+        assert!(mistake.contains("unknown key") && !mistake.contains("_election"), "{mistake}");
+
+        let scenario = read("program = { go = '.', env._A = '1' }", None).unwrap();
+        let of_old_run = Scenario { has_rules_of_0_1_7: true, ..scenario.clone() };
+        assert_eq!(of_old_run.to_table().unwrap(), scenario.to_table().unwrap());
+    }
+
+    #[test]
     fn another_program_inherits_only_if_it_names_no_program() {
         let program = "[program]\ngo = '.'\nflags = ['-tags=a']\nargs = ['-join']\nstart = '1s'\nrestart = '2s'\n\
             env = { A = '1', B = '2' }\nfiles.'/a' = 'a'\nfolders = ['/data']\n[[program.other]]\nnodes = ['S1']\n";

@@ -8,9 +8,9 @@
 
 use super::{About, Beat, FigureParts, Lesson, Level, OPTIONS_MAX, Question, Rule, Source, Switch, Task};
 use crate::compat::lesson::LessonFile;
-use crate::compat::stored;
 use crate::fact::Fact;
 use crate::reader::{parse, read_table};
+use crate::step::Step;
 use crate::{Mistake, WrongKey, full_name, parted};
 use raftbox_event::units::Span;
 use serde::Deserialize;
@@ -116,7 +116,7 @@ struct Goal {
     /// A fact that must be true when the scenario's `for` is over.
     fact: Option<Fact>,
     /// A solution: steps that are added to those of the scenario.
-    by: Vec<stored::Step>,
+    by: Vec<Step>,
 }
 
 /// One fact, or a list of facts.
@@ -231,7 +231,7 @@ impl Goal {
             from: self.from.map_or(0, |from| from.0),
             violates: self.violates,
             fact: self.fact,
-            by: stored::load_steps(&self.by),
+            by: self.by.clone(),
         })
     }
 }

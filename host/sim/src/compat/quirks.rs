@@ -64,10 +64,10 @@ impl Quirks {
         ..Self::V0_1_6
     };
     const V0_1_3: Self = Self { has_no_operator: true, ..Self::V0_1_4 };
-    pub(super) const V0_1_2: Self = Self { follows_redirects_at_once: true, ..Self::V0_1_3 };
-    pub(super) const V0_1_1: Self =
+    const V0_1_2: Self = Self { follows_redirects_at_once: true, ..Self::V0_1_3 };
+    const V0_1_1: Self =
         Self { pauses_reorder_messages: true, has_fixed_deadline: true, facts_count_all_entries: true, ..Self::V0_1_2 };
-    pub(super) const V0_1_0: Self = Self { counts_refusing_replies: true, ..Self::V0_1_1 };
+    const V0_1_0: Self = Self { counts_refusing_replies: true, ..Self::V0_1_1 };
 
     /// Returns the quirks of the release that made a run. `identity` is the header as that release encoded it.
     pub(crate) fn for_run(header: &Header, identity: &[u8], engine: &impl Engine<Turn>) -> Self {
@@ -86,7 +86,7 @@ impl Quirks {
             _ => Self::NONE,
         };
 
-        // The identity of programs does not name their release, but their engine knows it.
+        // An old identity of programs does not name their release, but their engine knows it.
         Self { has_no_census: !engine.takes_census(), ..of_format }
     }
 }

@@ -4,7 +4,7 @@
 //! other code in the nodes, can change the run so that these do not exist. Then the step does nothing. A [`Remark`]
 //! says that to a person, and a [`Miss`] to the tools that count faults.
 
-use raftbox_scenario::compat::stored;
+use raftbox_scenario::step::Step;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -43,7 +43,7 @@ pub struct Remark {
     /// The number among the author's steps, from 1.
     pub number: u32,
     /// The step itself.
-    pub step: stored::Step,
+    pub step: Step,
     /// The result, or the reason why the step did nothing.
     pub why: String,
 }

@@ -500,7 +500,7 @@ impl StepList {
     pub(super) fn remark(&mut self, step: StepId, text: impl Into<String>) {
         let origin = self.origin(step);
         if origin != Origin::Chance {
-            let remark = Remark { origin, number: self.number(step), step: self.step(step).store(), why: text.into() };
+            let remark = Remark { origin, number: self.number(step), step: self.step(step).clone(), why: text.into() };
             self.remarks.push(remark);
         }
     }

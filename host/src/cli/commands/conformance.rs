@@ -132,7 +132,7 @@ fn selected_cases(args: &Args) -> Result<Vec<Case>, Error> {
             case.scenario.arena = arena;
         }
         // The message begins with the key `arena`, which the dashes turn into the flag.
-        case.scenario.check().map_err(|(_, message)| wrong(format!("--{message}")))?;
+        case.scenario.check().map_err(|mistake| wrong(format!("--{}", mistake.what)))?;
     }
     Ok(cases)
 }

@@ -58,7 +58,7 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
 }
 
 fn to_json(header: &Header) -> Value {
-    serde_json::from_slice(&header.bytes_of_format_1()).expect("what was written can be read")
+    serde_json::to_value(header).expect("every field has a JSON form")
 }
 
 /// Compares the values at a path. It descends into objects, where a missing key counts as `null`.

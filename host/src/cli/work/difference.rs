@@ -42,7 +42,7 @@ pub(crate) fn from_link(
     nodes: &Nodes,
     environment: &Environment,
 ) -> Result<Option<FirstDifference>, Error> {
-    let plan = &written.link.plan.load();
+    let plan = &written.link.plan;
     let guests = match script {
         Some(script) => script.guests(&plan.scenario, environment)?,
         None => Guests::for_link(&written.link, environment)?,
@@ -54,7 +54,7 @@ pub(crate) fn from_link(
 
     let shared_nodes = Nodes::compile_guests(guests, &plan.scenario, environment)?;
     let shared_run = shared_nodes.run(&header, &header.bytes(), &shared_nodes.disk(), Keep::All)?;
-    between(&RunFile::of(header.store(), &shared_run.trace), record, &nodes.engine()?)
+    between(&RunFile::of(header.clone(), &shared_run.trace), record, &nodes.engine()?)
 }
 
 /// Locates the difference between a run file and a replay that has a different digest (the hash of all events).

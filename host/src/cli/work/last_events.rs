@@ -30,7 +30,7 @@ pub(crate) fn keep(nodes: &Nodes, header: &Header, failure: &Failure, environmen
     if let Ok(record) = nodes.run_until(header, &|trace| trace.events() > last_event || is_interrupted())
         && !is_interrupted()
     {
-        cache::keep(&file, &RunFile::of(header.store(), &record.trace).write());
+        cache::keep(&file, &RunFile::of(header.clone(), &record.trace).write());
     }
 }
 

@@ -109,7 +109,7 @@ fn prepare_link(
     args: &Args,
     environment: &Environment,
 ) -> Result<PreparedRun, Error> {
-    let Plan { scenario, seed, .. } = written.link.plan.load();
+    let Plan { scenario, seed, .. } = written.link.plan.clone();
     let guest = args.run_options.guest.as_deref();
     let script = script.filter(|_| guest.is_none()).map(|link| ScriptLink::open(link, environment)).transpose()?;
     let guests = match &script {
@@ -122,7 +122,7 @@ fn prepare_link(
     };
     let nodes = Nodes::compile_guests(guests, &scenario, environment)?;
 
-    let header = nodes.header(written.link.plan.load());
+    let header = nodes.header(written.link.plan.clone());
     let changes = args.run_options.changes();
     let built = Built {
         name: String::new(),

@@ -64,7 +64,7 @@ fn link_of_guests(
     script: Option<&ScriptLink>,
 ) -> Result<String, Broken> {
     let guest_hash = header.guests.first().map_or("", String::as_str);
-    let mut link = ShareLink::new(header.plan.store(), guest_hash).with_digest(digest);
+    let mut link = ShareLink::new(header.plan.clone(), guest_hash).with_digest(digest);
     link.cursor = repeated.and_then(|repeated| repeated.link.cursor);
     let format = repeated.map_or(share_link::FORMAT, |repeated| repeated.format);
     let run = Written { link, format };

@@ -89,7 +89,7 @@ pub(crate) fn add_steps_if_scope_is_missing(tally: &Tally, scope: &mut Scope) {
 fn name_in_format_1(header: &Header) -> String {
     let mut header = header.clone();
     header.plan.seed = 0;
-    short_hash(&header.bytes_of_format_1())
+    short_hash(&header.identity(1))
 }
 
 impl RunNames {

@@ -317,6 +317,6 @@ mod tests {
         for fact in ALLOWED_BEHAVIOURS.iter().flat_map(|behaviour| behaviour.facts) {
             drop(parse_fact(fact));
         }
-        assert!(cases.iter().any(|case| without_refusals(&case.scenario.load()).is_some()));
+        assert!(cases.iter().any(|case| without_refusals(&case.scenario).is_some()));
     }
 }

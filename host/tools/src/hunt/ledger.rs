@@ -51,7 +51,8 @@ pub fn name(header: &Header) -> String {
     let mut plan = header.clone();
     plan.plan.seed = 0;
     let guests = std::mem::take(&mut plan.guests).join(" ");
-    name_of(&plan.bytes_of_format_2(), &guests)
+    // Ledgers have kept this form of the plan since format 2, so that a search can continue one of an earlier release.
+    name_of(&plan.identity(2), &guests)
 }
 
 /// Returns the name of a run from its plan and its modules.
@@ -73,7 +74,7 @@ pub fn short_hash(bytes: &[u8]) -> String {
 #[must_use]
 pub fn variant_hash(scenario: &Scenario, demanded: &Scope) -> String {
     let files = Vec::from_iter(scenario.programs().map(|(_, program)| &program.files));
-    let parts = (&scenario.expect, scenario.store().step, demanded, files);
+    let parts = (&scenario.expect, &scenario.step, demanded, files);
     let bytes = serde_json::to_vec(&parts).expect("every field has a JSON form");
     short_hash(&bytes)
 }

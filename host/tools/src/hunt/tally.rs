@@ -172,7 +172,7 @@ fn ignored_step_remarks(scenario: &Scenario, misses: &[Miss]) -> Vec<Remark> {
         remarks.push(Remark {
             origin: miss.origin,
             number: u32::try_from(miss.place + 1).expect("there are few steps"),
-            step: scenario.step[miss.place].store(),
+            step: scenario.step[miss.place].clone(),
             why: format!("{IGNORED}{}", miss.why),
         });
     }

@@ -11,9 +11,8 @@ use super::*;
 use proptest::prelude::*;
 use raftbox_event::units::Span;
 use raftbox_event::{Alteration, Endpoint, MessageName};
-use raftbox_scenario::compat::stored::Act;
 use raftbox_scenario::step::{
-    Ask, CrashPoint, Later, Mail, Name, Question, READ_MODES, Survive, Sync, Syncs, Target, When,
+    Act, Ask, CrashPoint, Jump, Later, Mail, Name, Question, READ_MODES, Survive, Sync, Syncs, Target, When,
 };
 use raftbox_scenario::{LIBRARY, PROFILES};
 
@@ -67,10 +66,22 @@ fn another_scenario_is_stored_as_its_difference_from_its_profile() {
 }
 
 #[test]
+fn a_newer_key_needs_the_whole_scenario_only_in_an_old_format() {
+    let link =
+        link(Scenario::read("mine", "profile = 'chaos'\nfaults.unsafe_replace = true", None).unwrap(), Vec::new());
+    assert_eq!(round_trip(&link), Ok(link.clone()));
+    assert!(link.encode().len() < 150, "{}", link.encode());
+
+    let old = Written { link, format: 6 };
+    assert!(String::from_utf8_lossy(&body_of(&old.encode())).contains("later keys"));
+    assert_eq!(Written::decode(&old.encode()), Ok(old));
+}
+
+#[test]
 fn a_link_of_format_1_still_decodes() {
     let act = Act::Hold(Mail::One(MessageName { from: Endpoint::Node(1), to: Endpoint::Client(2), n: 300 }));
     let step = Step { when: When::After(1_000), act };
-    let calm = RELEASES[0].texts().with(|library| library.built_in("calm", None)).unwrap().store();
+    let calm = RELEASES[0].texts().with(|library| library.built_in("calm", None)).unwrap();
     let calm = Scenario { duration: Span(300_000), ..calm };
     let link = ShareLink { cursor: Some(99), ..link(calm, vec![step]) };
     let text = concat!(
@@ -83,6 +94,7 @@ fn a_link_of_format_1_still_decodes() {
 
 #[test]
 fn the_hash_selects_the_version_of_a_scenario() {
+    let hash = |scenario: &Scenario| hash(LinkQuirks::from_format(FORMAT), scenario);
     let today = Scenario::built_in("chaos", None).unwrap();
     let written = link(today.clone(), Vec::new()).encode();
     let with_hash = |other: [u8; 4]| {
@@ -92,7 +104,7 @@ fn the_hash_selects_the_version_of_a_scenario() {
         ShareLink::decode(&with_checksum(&bytes))
     };
 
-    let released = RELEASES[0].texts().with(|library| library.built_in("chaos", None)).unwrap().store();
+    let released = RELEASES[0].texts().with(|library| library.built_in("chaos", None)).unwrap();
     assert_ne!(hash(&released), hash(&today));
     assert_eq!(with_hash(hash(&released)).map(|link| link.plan.scenario), Ok(released));
     assert_eq!(with_hash([1, 2, 3, 4]), Err(Broken::Unreleased));
@@ -101,7 +113,7 @@ fn the_hash_selects_the_version_of_a_scenario() {
 #[test]
 fn a_link_of_a_release_keeps_its_scenario_when_that_changes_or_is_removed() {
     let release = &RELEASES[RELEASES.len() - 1];
-    let released = release.texts().with(|library| library.built_in("leases", None)).unwrap().store();
+    let released = release.texts().with(|library| library.built_in("leases", None)).unwrap();
     let changed = Scenario { duration: Span(5_000_000), ..released.clone() };
     let [whole, changed] = [released, changed].map(|scenario| {
         let plan = Plan { scenario, seed: 7, interventions: Vec::new() };
@@ -271,7 +283,7 @@ fn act() -> impl Strategy<Value = Act> {
         Just(Act::Heal(Vec::new(), Vec::new())),
         Just(Act::Partition(vec![vec![Name(Endpoint::Node(1))], vec![Name(Endpoint::Node(2))]])),
         (target(), any::<u32>()).prop_map(|(node, with)| Act::Isolate(node, with)),
-        (target(), jump, any::<i32>()).prop_map(|(node, jump, ppm)| Act::Clock(node, step::Jump(jump), ppm)),
+        (target(), jump, any::<i32>()).prop_map(|(node, jump, ppm)| Act::Clock(node, Jump(jump), ppm)),
         target().prop_map(Act::Timeout),
         target().prop_map(Act::Elect),
         Just(Act::SplitVote(vec![Target::Node(2), Target::Leader])),

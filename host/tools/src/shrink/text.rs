@@ -87,7 +87,7 @@ fn keys_beyond_profile(plan: &Plan, profile: &str, title: &str) -> Table {
         defaults.disk.survive = Program::SURVIVE;
     }
 
-    let to_table = |scenario| Table::try_from(scenario).expect("every field has a TOML form");
+    let to_table = |scenario: Scenario| scenario.to_table().expect("every field has a TOML form");
     let mut keys = to_table(own);
     strip(&mut keys, &to_table(defaults));
     if has_programs {

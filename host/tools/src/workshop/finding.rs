@@ -61,7 +61,7 @@ impl Finding {
     #[must_use]
     pub fn shared_run(&self) -> Written {
         let guest = self.header.guests.first().map_or("", String::as_str);
-        let link = ShareLink { cursor: Some(self.event), ..ShareLink::new(self.header.plan.store(), guest) };
+        let link = ShareLink { cursor: Some(self.event), ..ShareLink::new(self.header.plan.clone(), guest) };
         Written { link, format: share_link::FORMAT }
     }
 

@@ -133,11 +133,11 @@ mod tests {
         let plans = stages().iter().flat_map(|stage| stage.runs(&Declaration::default()));
         for plan in plans.filter(|plan| plan.seed == 0) {
             let link =
-                link(Some(Written { link: ShareLink::new(plan.store(), "12345678"), format: share_link::FORMAT }));
+                link(Some(Written { link: ShareLink::new(plan.clone(), "12345678"), format: share_link::FORMAT }));
             let url = format!(" https://example.org/workshop.html#a=b&{}&c=d\n", link.encode().unwrap());
             let opened = WorkshopLink::decode(&url).unwrap();
             assert_eq!(opened, link);
-            assert_eq!(opened.run.unwrap().link.plan.load(), plan);
+            assert_eq!(opened.run.unwrap().link.plan, plan);
         }
     }
 

@@ -7,7 +7,8 @@
 
 use libfuzzer_sys::fuzz_target;
 use raftbox_fuzz::{gzip_uncompressed, read_files, with_extreme_numbers, write_corpus, write_dictionary};
-use raftbox_scenario::compat::stored;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::compat::formats::migrate;
 use raftbox_scenario::gzip;
 use raftbox_tools::pack_file::{self, FIRST_LINE};
 use raftbox_tools::run_file::{self, MARK};
@@ -19,7 +20,7 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "lowercase")]
 enum Head {
     Cluster {
-        scenario: Box<stored::Scenario>,
+        scenario: Box<Scenario>,
         seed: Option<u64>,
         #[serde(default)]
         scope: Scope,
@@ -35,12 +36,13 @@ fuzz_target!(init: prepare(), |input: &[u8]| {
     let Head::Cluster { scenario, scope, .. } = head else { return };
     drop(scope.gaps());
     scope.clone().merge(&scope);
-    let Ok(scenario) = scenario.load_checked() else { return };
+    let Some(scenario) = migrate(*scenario).ok().filter(|scenario| scenario.check().is_ok()) else { return };
     drop(scenario.guests());
     for step in &scenario.step {
         drop(step.sentence());
     }
-    assert_eq!(scenario.store().load_checked().as_ref(), Ok(&scenario));
+    let json = serde_json::to_string(&scenario).unwrap();
+    assert_eq!(serde_json::to_string(&serde_json::from_str::<Scenario>(&json).unwrap()).unwrap(), json);
 });
 
 fn prepare() {

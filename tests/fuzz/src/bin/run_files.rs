@@ -12,6 +12,7 @@ use raftbox_event::trace::{CHECKPOINT_EVENTS, Digest};
 use raftbox_explain::{event_lines, view, watched_run};
 use raftbox_fuzz::{read_files, with_extreme_numbers, write_corpus, write_dictionary};
 use raftbox_observe::Observed;
+use raftbox_scenario::compat::formats::migrate;
 use raftbox_tools::run_file::{Body, FORMAT, Head, MARK, PackedGuest, RunFile};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -36,7 +37,8 @@ fn prepare() {
         // Only the first lines are read, because this build would take long to check the digests of whole runs.
         let mut lines = bytes.splitn(3, |byte| *byte == b'\n');
         let first_line = lines.next().unwrap();
-        let head: Head = serde_json::from_slice(first_line).unwrap();
+        let mut head: Head = serde_json::from_slice(first_line).unwrap();
+        head.header.plan.scenario = migrate(head.header.plan.scenario).unwrap();
         let has_identity_line = head.raftbox_run > 1;
         let rest = if has_identity_line { lines.nth(1).unwrap() } else { &bytes[first_line.len() + 1..] };
         let (events, _) = readable_events(&rest[..usize::try_from(head.bytes).unwrap()], FIRST_INPUT_EVENTS);
@@ -52,7 +54,7 @@ fn prepare() {
 
     write_corpus("run_files", with_extreme_numbers(&inputs));
     write_corpus("run_files", inputs);
-    write_dictionary("run_files", &["host/scenarios/src/compat/stored"]);
+    write_dictionary("run_files", &["host/scenarios/src"]);
 }
 
 /// Returns the bytes and the number of the events before the first damaged one, and at most `limit` of them.

@@ -12,7 +12,8 @@ use raftbox_observe::unsynced::{Unsynced, follow};
 use raftbox_programs::Settings;
 use raftbox_programs::compat::Version;
 use raftbox_programs::engine::{Kind, Programs};
-use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
+use raftbox_scenario::Scenario;
+use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::simulation::Simulation;
 use std::rc::Rc;
 
@@ -67,7 +68,7 @@ fn run(case: &Case, calls: &[Vec<Call>], seed: u64, version: Version) -> Vec<Vec
     // The first entry is for the scenario's default program, `a`, which each boot overrides.
     kinds.insert(0, kinds[0].clone());
     let header = Header::by(Plan { scenario, seed, interventions: Vec::new() }, vec![String::new(); kinds.len()]);
-    let mut simulation = Simulation::new(Rc::new(Programs::new(kinds)), &header, Keep::All).unwrap();
+    let mut simulation = Simulation::start(Rc::new(Programs::new(kinds)), &header, Keep::All).unwrap();
 
     // raftbox's web page derives the unsynced writes from the events, with `follow`. Check that it counts as many as
     // the disk has.

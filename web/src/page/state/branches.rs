@@ -60,11 +60,11 @@ thread_local! {
 
 impl History {
     fn branch_with_plan(&self, plan: &Plan) -> Option<BranchId> {
-        self.tree.iter().map(|(id, _)| id).find(|id| self.tree.plan(*id) == Ok(plan.store()))
+        self.tree.iter().map(|(id, _)| id).find(|id| self.tree.plan(*id).as_ref() == Ok(plan))
     }
 
     fn run_spec(&self, id: BranchId) -> Option<RunSpec> {
-        let run = RunSpec::of(Header::by(self.tree.plan(id).ok()?.load(), self.guests.clone()));
+        let run = RunSpec::of(Header::by(self.tree.plan(id).ok()?, self.guests.clone()));
         let identity = if id == ORIGINAL { self.identity.clone() } else { None };
         Some(RunSpec { identity: identity.unwrap_or(run.identity), header: run.header, recorded: None })
     }
@@ -98,7 +98,7 @@ fn history_for(RunSpec { header, identity, .. }: &RunSpec) -> History {
     let mut history = known.unwrap_or_else(|| History {
         guests: guests.clone(),
         identity: if *identity == header.bytes() { None } else { Some(identity.clone()) },
-        tree: Tree::new(plan.store()),
+        tree: Tree::new(plan.clone()),
         shown: ORIGINAL,
         spans: vec![(0, 0)],
     });
@@ -140,10 +140,10 @@ pub(crate) fn earlier_runs() -> Vec<(String, Plan)> {
         let has_its_guests = |plan: Plan| {
             session::first_missing_guest(&plan).is_some() || session::guest_hashes(&plan) == history.guests
         };
-        history.tree.plan(history.shown).is_ok_and(|plan| has_its_guests(plan.load()))
+        history.tree.plan(history.shown).is_ok_and(has_its_guests)
     };
     let describe = |history: &History| {
-        let plan = history.tree.plan(history.shown).ok()?.load();
+        let plan = history.tree.plan(history.shown).ok()?;
         let count = history.tree.iter().count();
         Some((format!("{}, seed {}, {count} branches", plan.scenario.name, plan.seed), plan))
     };
@@ -282,7 +282,8 @@ fn earlier_release(file: &RunFile) -> Option<&'static str> {
     let with_node = |hash: &String| kept_releases::with_built_in_guest(hash, format);
     if let Some(release) = file.head.header.guests.iter().find_map(with_node) {
         // A release may have had the current node.
-        let is_current = file.identity() == file.header().bytes() && release.guest == session::built_in_hash();
+        let has_current_rules = format >= file.head.header.first_format_with_same_run();
+        let is_current = has_current_rules && release.guest == session::built_in_hash();
         if !is_current {
             return Some(release.version);
         }
@@ -405,9 +406,9 @@ pub(crate) fn act(page: Page, act: Act) {
     let seen = history.tree.see(history.shown, page.known_events.get_untracked());
     let result = seen.and_then(|()| {
         if time > last_event_at {
-            history.tree.act_at(history.shown, cursor, time, act.store())
+            history.tree.act_at(history.shown, cursor, time, act)
         } else {
-            history.tree.act(history.shown, cursor, last_event_at, act.store())
+            history.tree.act(history.shown, cursor, last_event_at, act)
         }
     });
 

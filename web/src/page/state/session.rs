@@ -216,7 +216,7 @@ pub(crate) fn fetch_if_needed(spec: RunSpec, then: Box<dyn FnOnce(Result<RunSpec
 
     // The request is a run file that has only the plan.
     let RunSpec { header, identity, .. } = spec;
-    let plan = RunFile::of(header.store(), &Trace::new(&identity, Keep::Nothing)).write();
+    let plan = RunFile::of(header.clone(), &Trace::new(&identity, Keep::Nothing)).write();
     let run_first = true;
     browser::judge_programs(&plan, run_first, move |result| {
         then(result.and_then(|(file, judged)| {
@@ -486,13 +486,13 @@ impl Session {
 
     /// The plan of the run as a run file.
     pub(crate) fn plan_file(&self) -> Vec<u8> {
-        RunFile::of(self.header.store(), &Trace::new(self.identity(), Keep::Nothing)).write()
+        RunFile::of(self.header.clone(), &Trace::new(self.identity(), Keep::Nothing)).write()
     }
 
     /// The run so far as a run file. Guests are not in it, but programs are.
     pub(crate) fn file(&self) -> RunFile {
         match &self.source {
-            Source::Engine(simulation, _) => RunFile::of(self.header.store(), &simulation.record().trace),
+            Source::Engine(simulation, _) => RunFile::of(self.header.clone(), &simulation.record().trace),
             Source::File(recorded) => recorded.file.clone(),
         }
     }

@@ -36,7 +36,7 @@ impl Link {
         let header = file.header();
         let guest = header.guests.first().cloned().unwrap_or_default();
 
-        let mut link = ShareLink { cursor: Some(cursor), ..ShareLink::new(header.plan.store(), &guest) };
+        let mut link = ShareLink { cursor: Some(cursor), ..ShareLink::new(header.plan.clone(), &guest) };
         if let Some(digest) = digest.and_then(|digest| digest.parse().ok()) {
             link = link.with_digest(digest);
         }
@@ -82,7 +82,7 @@ impl Link {
     /// If the run needs other nodes than the script.
     pub fn file(&self, interpreter: &[u8]) -> Result<Option<Vec<u8>>, JsError> {
         let Some(written) = &self.0.run else { return Ok(None) };
-        let plan = written.link.plan.load();
+        let plan = written.link.plan.clone();
         if plan.scenario.has_programs() || plan.scenario.guests().iter().any(Option::is_some) {
             return Err(JsError::new("this run has other nodes than the script, so only the command can repeat it"));
         }

@@ -4,7 +4,7 @@
 //! reason. `store` converts today's types to the released form, and `load` converts back. An *expectation* is a claim
 //! of a scenario about its run, such as a *fact*: a condition on the state of the nodes.
 
-use crate::compat::stored::Scenario;
+use crate::Scenario;
 use crate::expectation::{Expect, Expectation, Expectations, NOT_APPLICABLE};
 use crate::fact::Facts;
 use crate::judgement::{Failure, failures};
@@ -59,7 +59,7 @@ pub fn broken(
     verdicts: &[(&'static str, Verdict)],
     end: u64,
 ) -> Vec<Broken> {
-    failures(&scenario.load(), expectations, &Ruling::from_released(verdicts), end).iter().map(Failure::store).collect()
+    failures(scenario, expectations, &Ruling::from_released(verdicts), end).iter().map(Failure::store).collect()
 }
 
 impl Expect {

@@ -109,7 +109,7 @@ impl Checker<'_> {
     fn check(&mut self, mut row: Row) -> Result<Row, Error> {
         let Some(link) = &row.link else { return Ok(row) };
         let (attempt, written) = match submissions::open(link) {
-            Ok(Target::Plan(written)) => (Attempt::of(&written.link.plan.load()), Some(written)),
+            Ok(Target::Plan(written)) => (Attempt::of(&written.link.plan), Some(written)),
             Ok(Target::Start(attempt)) => (Some(attempt), None),
             Ok(Target::Other) => (None, None),
             Err(broken) => return Ok(row.with_problem(RowResult::Damaged, broken.to_string())),
@@ -126,7 +126,7 @@ impl Checker<'_> {
             return Ok(row.with_verdict(attempt.verdict(&[])));
         };
 
-        let plan = written.link.plan.load();
+        let plan = written.link.plan.clone();
         row.same_as = self.earlier_plans.iter().find(|(earlier, _)| *earlier == plan).map(|(_, source)| source.clone());
         self.earlier_plans.push((plan, row.source.clone()));
 
@@ -144,7 +144,7 @@ impl Checker<'_> {
 
     /// Runs a link, and returns its rulings.
     fn run(&self, written: &Written, guests: &Guests) -> Result<Vec<Ruling>, Error> {
-        let header = Header::by(written.link.plan.load(), guests.sha256());
+        let header = Header::by(written.link.plan.clone(), guests.sha256());
         let engine = guests.engine(header.plan.scenario.arena.0, self.environment)?;
         let mut simulation = Simulation::start_as(engine, &header, &header.identity(written.format), Keep::Nothing)?;
         simulation.run()?;
