@@ -13,7 +13,7 @@
 //! | `dispatch` | parses a command line, and calls its command |
 //! | `commands` | one file for each command, which puts its steps in order |
 //! | `work` | the calls of the library that commands share: runs, searches, shrinking, and files in the cache |
-//! | `output` | the printers: short text, verbose text, JSON and reports. They start no runs |
+//! | `output` | the printers: text, JSON and reports. They start no runs |
 //! | `arguments` | the flags of each command, with their help |
 //! | `batch` | the state that the searches of one `raftbox test` share |
 //! | `results` | the values that the printers show. All formats of a result show the same value |
@@ -29,7 +29,7 @@
 //!     commands::search::run      builds the nodes
 //!       work::seeds::search      runs the library's Search, which returns a Summary
 //!       work::explainer          runs failing seeds again, which gives a SeedAccount for each cause
-//!       output::brief::search    prints both
+//!       output::text::search     prints both
 //! ```
 
 mod arguments;

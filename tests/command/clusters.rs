@@ -587,6 +587,8 @@ fn a_saved_run_needs_neither_its_programs_nor_their_files() {
         fs::remove_file(folder.path(name)).unwrap();
     }
     let (said, code) = folder.command("replay @well.run");
+    // The title of a replay has the scenario's name, because its file is gone.
+    let passed = passed.replacen("with @a.toml,", "with a,", 1);
     let (timeline, _) = passed.split_once("saved ").unwrap();
     let repeated = said.strip_suffix("  ✓ as recorded\n").unwrap_or("another run");
     assert!(code == 0 && repeated.contains("hello") && timeline.starts_with(repeated), "{said}");

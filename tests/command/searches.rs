@@ -84,8 +84,13 @@ fn without_times(report: &str) -> String {
 }
 
 /// Removes the account, which explains a failure, and its trials from a report. They need a run, and `merge` has only
-/// ledgers.
+/// ledgers. For the same reason, this removes the nodes' code from the title.
 fn without_accounts(report: &str) -> String {
+    let report = report.replacen("testing the built-in node with", "testing", 1).replacen(
+        "testing the servers with",
+        "testing",
+        1,
+    );
     let line = |line: &str| match serde_json::from_str::<serde_json::Map<_, _>>(line) {
         Ok(mut object) => (object.remove("accounts"), Value::from(object).to_string()).1,
         Err(_) => line.to_owned(),

@@ -54,7 +54,7 @@ fn each_part_of_the_command_uses_only_the_parts_below_it() {
 #[test]
 fn a_use_against_the_flow_is_found() {
     assert_eq!(forbidden_uses("output/search.rs", "use crate::cli::commands::shrink::run;"), ["commands"]);
-    assert_eq!(forbidden_uses("output/brief/run.rs", "fn a() { super::super::work::watch::b() }"), ["work"]);
+    assert_eq!(forbidden_uses("output/text/run.rs", "fn a() { super::super::work::watch::b() }"), ["work"]);
     assert_eq!(
         forbidden_uses("arguments/go.rs", "use crate::cli::{\n    commands, output::paint,\n};"),
         ["commands", "output"]

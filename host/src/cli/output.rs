@@ -7,9 +7,9 @@
 //!
 //! | file | prints |
 //! |---|---|
-//! | `brief`, `verbose`, `json` | a run or a search, in the three formats |
+//! | `text`, `json` | a run or a search, in the two formats |
 //! | `search`, `search_printer` | a search in the format that the flags choose, and its verdict |
-//! | `frame`, `footer`, `scope`, `remarks`, `hints` | the parts that both texts share, such as titles and limits |
+//! | `frame`, `footer`, `scope`, `remarks`, `hints` | the parts that several commands share, such as limits |
 //! | `events`, `state` | the events of a run, and the states of its nodes |
 //! | `account`, `bug_report`, `source_files` | the explanation of a failure, also as Markdown with the user's code |
 //! | `shrunk_run`, `shrunk_test`, `lanes`, `course` | a shrunk failure of a cluster, of a test, and of a lab |
@@ -24,7 +24,6 @@
 
 pub(crate) mod account;
 pub(crate) mod annotation;
-pub(crate) mod brief;
 pub(crate) mod bug_report;
 pub(crate) mod cache;
 pub(crate) mod calm_run;
@@ -66,7 +65,7 @@ pub(crate) mod site;
 pub(crate) mod source_files;
 pub(crate) mod state;
 pub(crate) mod test_run;
+pub(crate) mod text;
 pub(crate) mod totals;
-pub(crate) mod verbose;
 pub(crate) mod waiting;
 pub(crate) mod workshop;

@@ -37,7 +37,7 @@ fn the_counterexample_of_the_readme_is_found_and_repeats() {
     assert_eq!(code, 1, "{text}");
     // `!` marks the step that breaks a rule, and `✗` the harm that follows. `3@1` is the entry with index 3 and term 1,
     // and `...` matches any text.
-    let harm = "Seed 176, shrunk ...\n 5. ...\n    ! commit-rule: S2 committed 3@1 ...\n 6. ...\n    ✗ leader-completeness: ... without 3@1, ...";
+    let harm = "Seed 176, shrunk ...\n 5. ...\n! commit-rule: S2 committed 3@1 ...\n 6. ...\n✗ leader-completeness: ... without 3@1, ...";
     assert_eq!(missing_line(harm, &text), None, "{text}");
 
     // If no seed leads to such harm, the example ends at the step that breaks the rule.

@@ -24,8 +24,8 @@ pub enum RowKind {
     MarkedStep,
     /// Another step. The string is a shorter text for it: only the main clause of its sentence.
     Step(String),
-    /// The source line of a marked step.
-    MarkedSource,
+    /// The source line of a marked step. The string is a longer text for it, with the callers.
+    MarkedSource(String),
     /// The numbered lines of the user's code around that line.
     Code,
     /// The source line of another step.
@@ -56,14 +56,17 @@ impl BriefRow {
 
     /// Returns the row of a step, and those of its source lines.
     fn of_step(step: &Line) -> Vec<Self> {
-        let (kind, source_kind) = match step.tag() {
-            Some(_) => (RowKind::MarkedStep, RowKind::MarkedSource),
-            None => (RowKind::Step(step.with_moment_name(step.label())), RowKind::Source),
+        let kind = match step.tag() {
+            Some(_) => RowKind::MarkedStep,
+            None => RowKind::Step(step.with_moment_name(step.label())),
         };
         let mark = if step.is_fault && step.tag().is_none() { FAULT } else { step.mark };
 
         let mut rows = vec![Self { label: seconds(step.at), mark, text: step.with_moment_name(&step.text), kind }];
-        rows.extend(step.source.iter().map(|source| Self::unmarked(source_kind.clone(), "", source.brief())));
+        for source in &step.source {
+            let kind = if step.tag().is_some() { RowKind::MarkedSource(source.text.clone()) } else { RowKind::Source };
+            rows.push(Self::unmarked(kind, "", source.brief()));
+        }
         if let (Some(_), Some(excerpt)) = (step.tag(), &step.excerpt) {
             rows.push(Self::unmarked(RowKind::Code, "", numbered_code(excerpt)));
         }

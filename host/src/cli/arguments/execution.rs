@@ -77,16 +77,6 @@ impl Execution {
     pub(crate) fn has_first_seed(&self) -> bool {
         self.shard.is_none_or(|(shard, _)| shard == 1)
     }
-
-    /// Returns the end of a title, such as `, shard 2 of 4, on 8 threads`.
-    pub(crate) fn describe_shard_and_threads(&self) -> String {
-        let (shard, shard_count) = self.shard();
-        let shard = if shard_count > 1 { format!(", shard {shard} of {shard_count}") } else { String::new() };
-        match self.threads() {
-            1 => format!("{shard}, on 1 thread"),
-            threads => format!("{shard}, on {threads} threads"),
-        }
-    }
 }
 
 fn parse_jobs(text: &str) -> Result<usize, String> {

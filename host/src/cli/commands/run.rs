@@ -11,7 +11,7 @@ use crate::Error;
 use crate::cli::arguments::run::{Args, reproduce_command};
 use crate::cli::output::deferred::{DeferredErrors, output_if};
 use crate::cli::output::footer::Footer;
-use crate::cli::output::{brief, bug_report};
+use crate::cli::output::{bug_report, text};
 use crate::cli::results::last_failure::LastFailure;
 use crate::cli::results::opened_link::OpenedLink;
 use crate::cli::results::report::Report;
@@ -130,7 +130,7 @@ fn conclude(
 ) -> io::Result<()> {
     let is_brief = args.output.is_brief();
     if is_brief {
-        brief::run::print_verdict(report, conclusion, out)?;
+        text::run::print_verdict(report, conclusion, out)?;
     }
 
     // Only a violation can be drawn and shrunk, so it goes before other failures. A library's bug is the last choice.

@@ -137,7 +137,7 @@ fn search(
     let about = &About { seeds: seeds.clone(), shard: execution.shard(), ..searchable.about.clone() };
     let printer = &SearchPrinter {
         subject: Some(built.nodes.describe()),
-        title_end: execution.describe_shard_and_threads(),
+        threads: Some(execution.threads()),
         warnings: hints::setting_warnings(&built.scenario, &built.changes, explainer.environment),
         is_quiet: request.is_quiet && request.tool == Tool::Hunt,
         shows_run: printed_run.is_some(),

@@ -16,7 +16,7 @@ use crate::cli::output::paint::{DOUBT, format_thousands, print_marked};
 use crate::cli::output::scope::status_line;
 use crate::cli::output::search_printer::{NO_TESTS, SearchPrinter};
 use crate::cli::output::test_run;
-use crate::cli::output::{brief, course, junit, search};
+use crate::cli::output::{course, junit, search, text};
 use crate::cli::results::conclusion::{self, any_command_lacks_tests, ran_no_test};
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
 use crate::cli::results::runs::Runs;
@@ -219,7 +219,7 @@ impl<'a> Session<'a> {
         }
         results.push(self.shrink_and_write_page(runner, failed_seed, out));
         if is_verdict_pending {
-            brief::search::print_ending(&printer, &summary, "", out)?;
+            text::search::print_ending(&printer, &summary, "", out)?;
         }
 
         if execution.reports.annotate {
@@ -257,7 +257,7 @@ impl<'a> Session<'a> {
 
         let is_brief = self.request.execution.reports.is_brief();
         if is_brief {
-            brief::search::print_causes(printer, &summary.causes_by_frequency(), out)?;
+            text::search::print_causes(printer, &summary.causes_by_frequency(), out)?;
         } else {
             search::print_summary(printer, summary, out)?;
         }

@@ -3,8 +3,8 @@
 //! Its *trials* are further runs with fewer faults, which show the faults that the failure needs. They take long, so a
 //! command can print their rows later.
 
-use super::paint::{BAD, BOLD, FAINT, wrap};
-use super::screen::ROW_INDENT;
+use super::paint::{BAD, BOLD, FAINT};
+use super::screen;
 use crate::cli::results::account::SeedAccount;
 use crate::environment::Environment;
 use raftbox_explain::failure::WRONG;
@@ -69,11 +69,7 @@ pub(crate) fn print_rows(
             (_, "") => FAINT,
             _ => anstyle::Style::new(),
         };
-        writeln!(
-            out,
-            "{FAINT}{label:>10}{FAINT:#}  {style}{mark} {}{style:#}",
-            wrap(&text, ROW_INDENT, environment.width)
-        )?;
+        write!(out, "{}", screen::row(&label, mark, style, &text, environment.width))?;
     }
     out.flush()
 }

@@ -6,7 +6,7 @@
 use super::difference::{self, NO_DIFFERENCE};
 use super::json::Replayed;
 use super::paint::{BAD, FAINT, GOOD, format_thousands};
-use super::{account, brief, frame, opened_link, verbose};
+use super::{account, frame, opened_link, text};
 use crate::Error;
 use crate::cli::arguments::output_options::OutputOptions;
 use crate::cli::results::account::SeedAccount;
@@ -29,14 +29,14 @@ pub(crate) fn print_report(
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     if output.is_brief() {
-        return brief::run::print_replay(report, accounts, environment, out);
+        return text::run::print_replay(report, accounts, environment, out);
     }
 
-    verbose::run::print_verdicts(report, output, environment, out)?;
+    text::run::print_full_result(report, output, environment, out)?;
     for seed_account in accounts {
         account::print(seed_account, &account::title(seed_account.seed), environment, out)?;
     }
-    verbose::run::print_statistics(report, accounts, out)
+    Ok(text::statistics::print_run(report, accounts, out)?)
 }
 
 /// Prints the digest of the printed run, and how that run differs from the recording.
@@ -92,7 +92,7 @@ pub(crate) fn print_ending(
     conclusion: Conclusion,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    brief::run::print_verdict(report, conclusion, out)?;
+    text::run::print_verdict(report, conclusion, out)?;
 
     let name = quoted(&path.to_string_lossy());
     let serve = format!("raftbox serve {name}");

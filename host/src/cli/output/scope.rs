@@ -4,16 +4,14 @@
 //! requested. Some gaps prevent a pass, and the others are warnings. An *excuse* is a reason why a failure does not
 //! count. The conclusion sums up the failures and the gaps in one word, such as "pass" or "no result".
 
-use super::paint::{BAD, DOUBT, GOOD, print_marked};
-use super::screen::{Detail, Screen};
-use crate::environment::Environment;
+use super::paint::{BAD, DOUBT, GOOD};
+use super::screen::{Detail, Screen, Verbosity};
 use anstyle::Style;
 use raftbox_event::Micros;
 use raftbox_event::units::seconds;
 use raftbox_scenario::judgement::{Acceptance, Failure};
 use raftbox_tools::scope::{Gap, Scope, Topic};
 use raftbox_tools::search::Conclusion;
-use std::io::{self, Write};
 
 /// The look of a conclusion in the text.
 pub(crate) struct Sign {
@@ -39,52 +37,25 @@ pub(crate) fn status_line(name: &str, conclusion: Conclusion, simulated_time: Mi
     format!("{word}\t{name}\t{}", seconds(simulated_time).replace(' ', ""))
 }
 
-/// Prints the excused failures and the parts that were left out, and then the gaps that `is_relevant` selects.
-pub(crate) fn print_limits(
-    scope: &Scope,
-    is_relevant: &dyn Fn(&Gap) -> bool,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    for exception in scope.exceptions() {
-        print_marked('·', DOUBT, &exception, environment.width, out)?;
-    }
-    for gap in scope.gaps().into_iter().filter(is_relevant) {
-        let mark = if gap.prevents_pass { '?' } else { '·' };
-        print_marked(mark, DOUBT, &gap.to_string(), environment.width, out)?;
-    }
-    Ok(())
-}
-
-/// If a library has caused some failures, prints the `[[known]]` tables with which a cluster file accepts them.
-pub(crate) fn print_acceptance<'a>(
-    failures: impl IntoIterator<Item = &'a Failure>,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    let mut screen = Screen::new(environment.width);
-    add_acceptance(&mut screen, failures);
-    screen.print(out)
-}
-
-/// Adds the text of [`print_acceptance`] to a screen, which never drops it.
+/// If a library has caused some failures, adds the `[[known]]` tables with which a cluster file accepts them.
 pub(crate) fn add_acceptance<'a>(screen: &mut Screen, failures: impl IntoIterator<Item = &'a Failure>) {
     if let Some(Acceptance { advice, tables }) = Acceptance::of(failures) {
         screen.add(screen.marked('·', DOUBT, &advice) + &tables);
     }
 }
 
-/// Adds the excuses and the gaps that `is_relevant` selects to the short text. If the text gets too long, it drops
-/// their remedies, but never their names.
-pub(crate) fn add_brief_limits(screen: &mut Screen, scope: &Scope, is_pass: bool, is_relevant: &dyn Fn(&Gap) -> bool) {
+/// Adds the excuses and the gaps that `is_relevant` selects. If the text gets too long, it drops their remedies, but
+/// never their names.
+pub(crate) fn add_limits(screen: &mut Screen, scope: &Scope, is_pass: bool, is_relevant: &dyn Fn(&Gap) -> bool) {
     let (blocking, warnings): (Vec<Gap>, Vec<Gap>) =
         scope.gaps().into_iter().filter(is_relevant).partition(|gap| gap.prevents_pass);
 
-    // Excuses are printed only for a pass, which they weaken. Below a failure, readers would mistake them for a part of
-    // its cause.
+    // The short text has excuses only for a pass, which they weaken. Below a failure, readers would mistake them for a
+    // part of its cause.
     let excuses = Vec::from_iter(scope.items(Topic::Excused).map(|(excuse, _)| excuse));
-    if is_pass && !excuses.is_empty() {
-        screen.add(screen.marked('·', DOUBT, &format!("excused: {}", excuses.join("; "))));
+    if (is_pass || screen.verbosity == Verbosity::Full) && !excuses.is_empty() {
+        let sentences = scope.excuse_lines().map(|line| screen.marked('·', DOUBT, &line)).collect();
+        screen.add_by_verbosity(sentences, screen.marked('·', DOUBT, &format!("excused: {}", excuses.join("; "))));
         for line in scope.last_lines() {
             screen.add(screen.marked('·', DOUBT, &line));
         }

@@ -1,4 +1,4 @@
-//! Fits a text into a number of lines, for the output without `--verbose`.
+//! Fits a text into a number of lines, unless `--verbose` asks for all of it.
 //!
 //! A [`Screen`] is a list of paragraphs. Some have a shorter form that lacks one kind of [`Detail`]. [`Screen::fit`]
 //! takes the shorter forms, the least important detail first, until the text fits:
@@ -16,6 +16,7 @@ use anstream::adapter::strip_str;
 use anstyle::Style;
 use raftbox_event::printable;
 use std::io::{self, Write};
+use unicode_width::UnicodeWidthChar as _;
 
 /// The lines that a failure with one cause should have at most.
 pub(crate) const FAILURE_LINES: usize = 40;
@@ -44,6 +45,15 @@ pub(crate) enum Detail {
     Repetition,
 }
 
+/// How much of a result is printed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verbosity {
+    /// As much as fits the screen.
+    Short,
+    /// All details, as with `--verbose`.
+    Full,
+}
+
 struct Paragraph {
     /// Whole lines, with styles.
     text: String,
@@ -54,12 +64,13 @@ struct Paragraph {
 /// The paragraphs of a part of the output.
 pub(crate) struct Screen {
     pub(crate) width: Option<usize>,
+    pub(crate) verbosity: Verbosity,
     paragraphs: Vec<Paragraph>,
 }
 
 impl Screen {
-    pub(crate) fn new(width: Option<usize>) -> Self {
-        Self { width, paragraphs: Vec::new() }
+    pub(crate) fn new(width: Option<usize>, verbosity: Verbosity) -> Self {
+        Self { width, verbosity, paragraphs: Vec::new() }
     }
 
     /// Returns a sentence behind a coloured mark.
@@ -69,10 +80,7 @@ impl Screen {
 
     /// Returns a row that describes an event. `label` is a time or a word.
     pub(crate) fn row(&self, label: &str, mark: char, style: Style, sentence: &str) -> String {
-        format!(
-            "{FAINT}{label:>10}{FAINT:#}  {style}{mark} {}{style:#}\n",
-            wrap(&printable(sentence), ROW_INDENT, self.width)
-        )
+        row(label, mark, style, &printable(sentence), self.width)
     }
 
     /// Adds some lines of code. They are cut, because wrapped code is hard to read.
@@ -96,12 +104,22 @@ impl Screen {
         self.add_either(text, detail, String::new());
     }
 
+    /// Adds lines of which the short text always has the shorter form.
+    pub(crate) fn add_by_verbosity(&mut self, full: String, short: String) {
+        self.add(if self.verbosity == Verbosity::Full { full } else { short });
+    }
+
     pub(crate) fn height(&self) -> usize {
         self.paragraphs.iter().map(|paragraph| rows(&paragraph.text, self.width)).sum()
     }
 
     /// Leaves out details until it has at most this height, or has none left. Of one kind, the earliest goes first.
+    /// With [`Verbosity::Full`], it leaves out nothing.
     pub(crate) fn fit(&mut self, height: usize) {
+        if self.verbosity == Verbosity::Full {
+            return;
+        }
+
         let mut excess = self.height().saturating_sub(height);
         let mut paragraphs = Vec::from_iter(&mut self.paragraphs);
         paragraphs.sort_by_key(|paragraph| paragraph.shorter.as_ref().map(|(detail, _)| *detail));
@@ -128,6 +146,11 @@ impl Screen {
     }
 }
 
+/// Returns a row that describes an event, from a sentence that is already printable.
+pub(crate) fn row(label: &str, mark: char, style: Style, sentence: &str, width: Option<usize>) -> String {
+    format!("{FAINT}{label:>10}{FAINT:#}  {style}{mark} {}{style:#}\n", wrap(sentence, ROW_INDENT, width))
+}
+
 /// Returns the rows that a text takes in a terminal. raftbox does not wrap some lines, such as commands. The terminal
 /// does, so they can take several rows.
 fn rows(text: &str, width: Option<usize>) -> usize {
@@ -138,7 +161,7 @@ fn rows(text: &str, width: Option<usize>) -> usize {
     for line in strip_str(text).to_string().lines() {
         let mut columns: usize = 0;
         for letter in line.chars() {
-            columns += if letter == '\t' { TAB_WIDTH - columns % TAB_WIDTH } else { 1 };
+            columns += if letter == '\t' { TAB_WIDTH - columns % TAB_WIDTH } else { letter.width().unwrap_or(0) };
         }
         rows += columns.div_ceil(width.max(1)).max(1);
     }
@@ -149,8 +172,8 @@ fn rows(text: &str, width: Option<usize>) -> usize {
 mod tests {
     use super::*;
 
-    fn fitted(height: usize) -> String {
-        let mut screen = Screen::new(None);
+    fn fitted(height: usize, verbosity: Verbosity) -> String {
+        let mut screen = Screen::new(None, verbosity);
         screen.add_either("gap,\nand its remedy\n".into(), Detail::Remedy, "gap\n".into());
         screen.add_optional("count\n".into(), Detail::Statistics);
         screen.add("verdict\n".into());
@@ -170,8 +193,13 @@ mod tests {
 
     #[test]
     fn details_go_in_their_order_and_only_as_far_as_needed() {
-        assert_eq!(fitted(4), "gap,\nand its remedy\ncount\nverdict\n");
-        assert_eq!(fitted(3), "gap,\nand its remedy\nverdict\n");
-        assert_eq!(fitted(0), "gap\nverdict\n");
+        assert_eq!(fitted(4, Verbosity::Short), "gap,\nand its remedy\ncount\nverdict\n");
+        assert_eq!(fitted(3, Verbosity::Short), "gap,\nand its remedy\nverdict\n");
+        assert_eq!(fitted(0, Verbosity::Short), "gap\nverdict\n");
+    }
+
+    #[test]
+    fn the_verbose_text_keeps_all_details() {
+        assert_eq!(fitted(0, Verbosity::Full), fitted(usize::MAX, Verbosity::Short));
     }
 }

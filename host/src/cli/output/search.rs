@@ -1,11 +1,11 @@
 //! Prints a search, which runs many seeds of the same code, in the format that the flags choose.
 //!
-//! Each function leaves the short text to `brief::search`, the verbose text to `verbose::search`, and JSON to `json`.
+//! Each function leaves the text to `text`, and JSON to `json`.
 //! A *ledger* is a file with the result of each seed, from which a later search continues.
 
 use super::paint::DOUBT;
 use super::search_printer::SearchPrinter;
-use super::{brief, frame, hints, json, verbose};
+use super::{hints, json, text};
 use crate::Summary;
 use crate::cli::exit_code;
 use crate::cli::results::conclusion::{self, command_lacks_tests};
@@ -17,7 +17,6 @@ use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::hunt::ledger::Before;
 use raftbox_tools::hunt::tally::Counts;
 use raftbox_tools::scope::{Scope, Topic};
-use raftbox_tools::search::About;
 use std::io::{self, Write};
 
 /// Prints the title of a search. A single run has its own.
@@ -28,25 +27,11 @@ pub(crate) fn print_title(
 ) -> io::Result<()> {
     // `--compare` runs a search for each of several values, and those searches share one title.
     let has_own_title = !printer.shows_run && printer.about.compared.is_none();
-    if printer.reports.is_brief() && has_own_title && !printer.has_failed_build() {
-        frame::print_title(&describe_search(printer), printer.environment, out)?;
-        write!(out, "{}", printer.warnings)?;
-    } else if printer.is_verbose_hunt() {
-        verbose::search::print_long_title(printer, earlier_results, out)?;
+    let has_short_title = printer.reports.is_brief() && has_own_title && !printer.has_failed_build();
+    if has_short_title || printer.is_verbose_hunt() {
+        text::title::print_search(printer, earlier_results, out)?;
     }
     Ok(())
-}
-
-fn describe_search(printer: &SearchPrinter<'_>) -> String {
-    let About { name, flags, seeds, shard: (shard, shard_count), .. } = printer.about;
-    let mut seeds = frame::describe_seeds(seeds);
-    if *shard_count > 1 {
-        seeds += &format!(", shard {shard} of {shard_count}");
-    }
-    match &printer.subject {
-        Some(subject) => format!("{subject} with {name}, {seeds}"),
-        None => format!("{name}{flags}, {seeds}"),
-    }
 }
 
 /// Prints the failures of a seed while the search runs. The short text waits for the end of the search instead.
@@ -61,7 +46,7 @@ pub(crate) fn print_failed_seed(
         let names = json::Names::of(printer.about);
         json::Line::Failed { seed, failures, command: printer.about.reproduction_command(seed), names }.print(out)?;
     } else if !printer.shows_run && printer.reports.verbose {
-        verbose::search::print_failed_seed(printer, seed, failures, out)?;
+        text::search::print_failed_seed(printer, seed, failures, out)?;
     }
     out.flush()
 }
@@ -81,11 +66,11 @@ pub(crate) fn print_summary_with_remark(
     if !printer.reports.is_text() {
         writeln!(out, "{}", json::search(summary, &[]))
     } else if printer.reports.is_brief() && !printer.has_failed_build() {
-        brief::search::print_causes(printer, &summary.causes_by_frequency(), out)?;
-        brief::search::print_ending(printer, summary, remark, out)
+        text::search::print_causes(printer, &summary.causes_by_frequency(), out)?;
+        text::search::print_ending(printer, summary, remark, out)
     } else {
-        verbose::search::print_verdict(printer, summary, remark, out)?;
-        verbose::search::print_statistics(printer, summary, out)
+        text::search::print_full_result(printer, summary, remark, out)?;
+        text::statistics::print_hunt(printer, summary, out)
     }
 }
 
@@ -124,7 +109,7 @@ pub(crate) fn print_end_of_single_run(
 
     // The report of a cluster's run has its limits already.
     if is_test {
-        verbose::search::print_limits(printer, summary, &summary.scope(), out)?;
+        text::search::print_limits(printer, summary, out)?;
     }
 
     // The printed run cannot have shown these: only the search runs a seed twice, and a test's own output does not say
@@ -140,7 +125,9 @@ pub(crate) fn print_end_of_single_run(
     if (printer.reports.verbose || is_test)
         && let Some(failed_seed) = summary.first()
     {
-        verbose::search::print_repeat_command(printer, failed_seed, out)?;
+        let mut screen = printer.screen();
+        text::causes::add_command(&mut screen, failed_seed, printer);
+        screen.print(out)?;
     }
     if printer.reports.is_brief() {
         writeln!(out, "{status_line}")?;

@@ -11,6 +11,7 @@
 use super::cost::SeedLength;
 use super::paint::{format_seed_count, format_thousands, wrap};
 use super::scope::Sign;
+use super::screen::{Screen, Verbosity};
 use crate::Summary;
 use crate::cli::arguments::reports::ReportOptions;
 use crate::cli::results::conclusion::ran_no_test;
@@ -42,8 +43,8 @@ pub(crate) struct SearchPrinter<'a> {
     pub(crate) reports: &'a ReportOptions,
     /// A description of the code that a cluster runs, for the title. It is `None` for tests and for `raftbox merge`.
     pub(crate) subject: Option<String>,
-    /// The end of a hunt's title, with the shard and the threads.
-    pub(crate) title_end: String,
+    /// The number of threads, for the title of a verbose hunt. It is `None` if no seed runs.
+    pub(crate) threads: Option<usize>,
     /// The lines below the title.
     pub(crate) warnings: String,
     /// Whether the text has only the failures and the result.
@@ -65,7 +66,7 @@ impl<'a> SearchPrinter<'a> {
             about,
             reports,
             subject: None,
-            title_end: String::new(),
+            threads: None,
             warnings: String::new(),
             is_quiet: false,
             shows_run: false,
@@ -83,11 +84,16 @@ impl<'a> SearchPrinter<'a> {
         }
     }
 
+    /// Returns an empty screen, which drops details unless the text is verbose.
+    pub(crate) fn screen(&self) -> Screen {
+        Screen::new(self.environment.width, if self.reports.verbose { Verbosity::Full } else { Verbosity::Short })
+    }
+
     pub(crate) fn has_failed_build(&self) -> bool {
         self.about.build.is_some()
     }
 
-    /// Whether the text has the long title, the statistics and the speed.
+    /// Whether the text has the details of the title, the statistics and the speed.
     pub(crate) fn is_verbose_hunt(&self) -> bool {
         let is_verbose = self.reports.is_text() && self.reports.verbose && !self.is_quiet;
         is_verbose && self.text_style() == TextStyle::Hunt && !self.has_failed_build()

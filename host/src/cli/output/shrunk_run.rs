@@ -1,37 +1,19 @@
-//! Prints a shrunk run: as a scenario file, as numbered steps, or as JSON.
+//! Prints a shrunk run: as a scenario file, or as JSON.
 //!
 //! The *account* of a run lists the few events that lead to its violation. A *walk* is a run of random *large steps*,
 //! such as "S2 times out until it leads". Each one is printed with the logs of the nodes after it.
 
 use super::json::Line;
-use super::paint::{BAD, BOLD, FAINT, print_marked, wrap};
+use super::paint::{FAINT, wrap};
 use crate::Error;
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::shrunk_run::ShrunkRun;
-use crate::environment::Environment;
 use crate::environment::quoted;
 use raftbox_event::printable;
 use raftbox_tools::shrink::{Shrunk, told};
-use raftbox_tools::steps;
 use serde_json::json;
 use std::io::{self, Write};
 use std::path::Path;
-
-/// Prints a shrunk walk as verbose text, or as JSON.
-pub(crate) fn print_walk(
-    shrunk_run: &ShrunkRun,
-    is_text: bool,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> Result<(), Error> {
-    if !is_text {
-        Ok(json(shrunk_run).print(out)?)
-    } else if shrunk_run.rows.is_empty() {
-        print_scenario(shrunk_run, out)
-    } else {
-        print_steps(shrunk_run, environment, out)
-    }
-}
 
 /// Prints the result as a scenario file. All other lines are comments, so the user can redirect the output.
 pub(crate) fn print_scenario(shrunk_run: &ShrunkRun, out: &mut dyn Write) -> Result<(), Error> {
@@ -55,57 +37,29 @@ pub(crate) fn print_scenario(shrunk_run: &ShrunkRun, out: &mut dyn Write) -> Res
     }
 
     // The steps are not wrapped, because only the first part of a wrapped line would be a TOML comment.
-    for line in step_lines(shrunk_run, None) {
+    for line in step_lines(shrunk_run) {
         writeln!(out, "{FAINT}#{FAINT:#} {line}")?;
     }
     Ok(out.write_all(to_toml(shrunk_run).as_bytes())?)
 }
 
-/// Prints the large steps for people, and then the scenario file.
-fn print_steps(shrunk_run: &ShrunkRun, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
-    let Shrunk { plan, property, what: message, before, .. } = &shrunk_run.shrunk;
-    let width = environment.width;
-
-    writeln!(
-        out,
-        "\n{BOLD}Seed {}, shrunk from {before} steps to {}{BOLD:#}",
-        shrunk_run.seed,
-        shrunk_run.shrunk.len()
-    )?;
-    let mut settings = vec![format!("{} nodes", plan.scenario.nodes)];
-    settings.extend(plan.scenario.node.iter().map(|(key, value)| format!("{key} = {value}")));
-    let legend = format!("{}. {}", settings.join(", "), steps::LEGEND);
-    writeln!(out, "{FAINT}{}{FAINT:#}\n", wrap(&printable(&legend), 0, width))?;
-    for line in step_lines(shrunk_run, width) {
-        writeln!(out, "{line}")?;
-    }
-
-    // The steps replace most of the account. Only the action that broke a rule is added, with its source lines.
-    if let Some(SeedAccount { account, .. }) = &shrunk_run.seed_account {
-        for line in account.chain.iter().filter(|line| line.is_wrong()) {
-            writeln!(out, "{BAD}{} {}{BAD:#}", line.mark, wrap(&line.text, 2, width))?;
-            for source in &line.source {
-                writeln!(out, "  {FAINT}{}{FAINT:#}", wrap(&source.text, 2, width))?;
-            }
-        }
-    }
-    print_marked('✗', BAD, &format!("{property}: {message}"), width, out)?;
-
+/// Prints the scenario file of a walk, below its steps.
+pub(crate) fn print_file_of_walk(shrunk_run: &ShrunkRun, out: &mut dyn Write) -> io::Result<()> {
     let command = format!("raftbox run ./FILE.toml{}", shrunk_run.guest_flag);
     writeln!(out, "\n{FAINT}# Save this as FILE.toml, and run it: {command}{FAINT:#}")?;
-    Ok(writeln!(out, "{}", to_toml(shrunk_run))?)
+    writeln!(out, "{}", to_toml(shrunk_run))
 }
 
 /// Returns the numbered large steps, each with the nodes and the violations after it.
-fn step_lines(shrunk_run: &ShrunkRun, width: Option<usize>) -> Vec<String> {
+fn step_lines(shrunk_run: &ShrunkRun) -> Vec<String> {
     let mut lines = Vec::new();
     for (number, row) in (1..).zip(&shrunk_run.rows) {
-        lines.push(format!("{number:>2}. {}", wrap(&printable(&row.sentence()), 4, width)));
+        lines.push(format!("{number:>2}. {}", wrap(&printable(&row.sentence()), 4, None)));
         for node in row.lines() {
             lines.push(format!("      {node}"));
         }
         for violation in row.violation_lines() {
-            lines.push(format!("    {}", wrap(&printable(&violation), 6, width)));
+            lines.push(format!("    {}", wrap(&printable(&violation), 6, None)));
         }
     }
     lines

@@ -10,7 +10,7 @@ use crate::cli::arguments::output_options::OutputOptions;
 use crate::cli::arguments::run_files::Questions;
 use crate::cli::interrupts;
 use crate::cli::output::paint::FAINT;
-use crate::cli::output::{brief, json, verbose};
+use crate::cli::output::{json, text};
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::report::Report;
 use crate::cluster::Built;
@@ -61,7 +61,7 @@ pub(crate) fn run_and_print_seed(
         json::print_run(&report, &json::run(&report, &accounts, report.conclusion()), out)?;
     } else {
         if output.is_brief() && report.is_pass() {
-            writeln!(out, "{FAINT}·{FAINT:#} {}", brief::run::describe_pass(&report))?;
+            text::run::print_evidence(&report, out)?;
         }
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest())?;
     }
@@ -97,9 +97,9 @@ pub(crate) fn explain(
     }
 
     // The accounts need further runs, and the verdicts must not wait for them.
-    verbose::run::print_verdicts(report, output, explainer.environment, out)?;
+    text::run::print_full_result(report, output, explainer.environment, out)?;
     let accounts = explainer.explain_run(report.header, &failures, questions, out)?;
-    verbose::run::print_statistics(report, &accounts, out)?;
+    text::statistics::print_run(report, &accounts, out)?;
     Ok(accounts)
 }
 
@@ -121,14 +121,14 @@ fn explain_briefly(
         let Some(seed_account) = explainer.build_account(case)? else { break };
         accounts.push(seed_account);
     }
-    let with_code = Vec::from_iter(accounts.iter().map(|seed_account| brief::causes::with_code(seed_account, built)));
-    let is_only_cause = brief::run::causes_of(report).len() == 1;
-    brief::run::print_story_and_causes(report, &with_code, is_only_cause, environment, out)?;
+    let with_code = Vec::from_iter(accounts.iter().map(|seed_account| text::causes::with_code(seed_account, built)));
+    let is_only_cause = text::run::causes_of(report).len() == 1;
+    text::run::print_story_and_causes(report, &with_code, is_only_cause, environment, out)?;
 
     for (seed_account, case) in accounts.iter_mut().zip(&cases) {
         explainer.run_trials(seed_account, case)?;
-        brief::causes::print_trials(seed_account, is_only_cause, environment, out)?;
+        text::causes::print_trials(seed_account, is_only_cause, environment, out)?;
     }
-    brief::run::print_limits(report, environment, out)?;
+    text::run::print_limits(report, environment, out)?;
     Ok(accounts)
 }

@@ -10,7 +10,8 @@
 
 use super::inspection::InspectionPoint;
 use crate::cli::arguments::output_options::OutputOptions;
-use crate::cli::output::{brief, events, frame, verbose};
+use crate::cli::output::screen::Verbosity;
+use crate::cli::output::{events, text};
 use crate::cli::results::report::{NodeState, Report};
 use crate::cluster::guests::Guests;
 use crate::cluster::{Nodes, with_engine};
@@ -142,11 +143,16 @@ impl<'a, 'h> Watch<'a, 'h> {
 
     /// Prints a title with the scenario, the seed and the nodes.
     pub(crate) fn print_title(&mut self) -> Result<(), Error> {
-        if self.output.is_brief() {
-            let title = format!("{} with {}, seed {}", self.subject, self.name, self.header.plan.seed);
-            frame::print_title(&title, self.environment, self.out)?;
-        } else if self.output.has_text() {
-            verbose::timeline::print_title(&self.header.plan, &self.subject, self.environment, self.out)?;
+        if self.output.is_brief() || self.output.has_text() {
+            let verbosity = if self.output.is_brief() { Verbosity::Short } else { Verbosity::Full };
+            text::title::print_run(
+                &self.header.plan,
+                &self.subject,
+                &self.name,
+                verbosity,
+                self.environment,
+                self.out,
+            )?;
         }
         Ok(())
     }
@@ -172,7 +178,7 @@ impl<'a, 'h> Watch<'a, 'h> {
                     // There will be no report, so show how far the run came.
                     self.print_waiting_entries();
                     let outline = Vec::from_iter(&self.summary.outline);
-                    brief::run::print_end_of_story(&outline, usize::MAX, self.environment, self.out)?;
+                    text::story::print_end(&outline, usize::MAX, self.environment, self.out)?;
                     return Err(abort.into());
                 }
             }
@@ -303,7 +309,7 @@ impl<'a, 'h> Watch<'a, 'h> {
 
     fn print_entry(&mut self, entry: &Entry) {
         if self.prints_whole_timeline()
-            && let Err(error) = verbose::timeline::print_entry(entry, self.environment, self.out)
+            && let Err(error) = text::story::print_entry(entry, self.environment, self.out)
         {
             self.write_error.get_or_insert(error);
         }
@@ -332,7 +338,7 @@ impl<'a, 'h> Watch<'a, 'h> {
 
         let hidden_lines = self.summary.timeline.hidden_lines();
         if hidden_lines > 0 && self.has_own_guest && self.prints_whole_timeline() {
-            verbose::timeline::print_hidden_line_count(hidden_lines, self.out)?;
+            text::story::print_hidden_line_count(hidden_lines, self.out)?;
         }
         self.take_write_error()?;
 

@@ -1,4 +1,4 @@
-//! Describes the limits of a passing result for the short output of the command line, which must fit one screen.
+//! Describes the limits of a result for the command line, whose short output must fit one screen.
 //!
 //! The limits come from the [`Scope`], the record of what a search has really tested. They are the parts that were left
 //! out or not judged, and the [`Gap`]s: things that were asked for and never happened. Where it can, each [`Limit`]

@@ -85,12 +85,17 @@ impl Scope {
             let (outcome, detail) = self.known_failure(name, item);
             lines.push(outcome + &detail);
         }
-        lines.extend(self.items(Topic::Excused).map(|(reason, item)| self.excuse_line(reason, item)));
+        lines.extend(self.excuse_lines());
         lines.extend(self.last_lines());
         lines.extend(self.left_out_lines());
         lines.extend(self.unjudged_line());
         lines.extend(self.examined.unjudged_groups());
         lines
+    }
+
+    /// Returns a sentence for each reason why failures do not count.
+    pub fn excuse_lines(&self) -> impl Iterator<Item = String> {
+        self.items(Topic::Excused).map(|(reason, item)| self.excuse_line(reason, item))
     }
 
     /// Returns a sentence for each different last line of the excused exits.

@@ -18,7 +18,7 @@ use crate::cli::output::deferred::output_if;
 use crate::cli::output::paint::FAINT;
 use crate::cli::output::scope::status_line;
 use crate::cli::output::search_printer::SearchPrinter;
-use crate::cli::output::{brief, bug_report, json, junit, measure, search, shrunk_run, verbose};
+use crate::cli::output::{bug_report, json, junit, measure, search, shrunk_run, text};
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::last_failure::{self, LastFailure};
 use crate::cli::results::runs::Runs;
@@ -105,7 +105,7 @@ impl FinishedSearch<'_> {
                 deferred_results.push(harm::write(file, built, summary, explainer, &mut output_if(is_text, out)));
             }
         }
-        verbose::search::print_speed_and_ledger(printer, summary, request.execution.ledger.as_deref(), out)?;
+        text::statistics::print_speed_and_ledger(printer, summary, request.execution.ledger.as_deref(), out)?;
 
         if !self.is_aborted {
             deferred_results.push(self.write_bug_report(&mut accounts, explainer, out));
@@ -159,9 +159,16 @@ impl FinishedSearch<'_> {
         let shrunk_run = shrinking::shrink_walk(built, walk, explainer)?;
 
         if request.is_brief() {
-            brief::search::print_walks(printer, built, summary, walk, shrunk_run.as_ref(), out)?;
+            text::search::print_walks(printer, built, summary, walk, shrunk_run.as_ref(), out)?;
         } else if let Some(shrunk_run) = &shrunk_run {
-            shrunk_run::print_walk(shrunk_run, request.is_text(), printer.environment, out)?;
+            if !request.is_text() {
+                shrunk_run::json(shrunk_run).print(out)?;
+            } else if shrunk_run.rows.is_empty() {
+                shrunk_run::print_scenario(shrunk_run, out)?;
+            } else {
+                text::walk::print(shrunk_run, built, usize::MAX, printer, out)?;
+                shrunk_run::print_file_of_walk(shrunk_run, out)?;
+            }
         }
         Ok(shrunk_run.map(|run| run.into_example(built)))
     }
@@ -175,7 +182,7 @@ impl FinishedSearch<'_> {
         let wants_accounts = !self.is_aborted && (explains_by_default || questions.likelihood);
         if !wants_accounts {
             if request.is_brief() {
-                brief::search::print_causes(printer, &summary.causes_by_frequency(), out)?;
+                text::search::print_causes(printer, &summary.causes_by_frequency(), out)?;
             } else {
                 search::print_summary(printer, summary, out)?;
             }
@@ -186,9 +193,9 @@ impl FinishedSearch<'_> {
             explain_causes_briefly(printer, built, summary, questions, explainer, out)
         } else if request.is_text() {
             // The accounts need further runs, and the verdict must not wait for them.
-            verbose::search::print_verdict(printer, summary, "", out)?;
+            text::search::print_full_result(printer, summary, "", out)?;
             let accounts = explainer.explain_search(built, summary, questions, out)?;
-            verbose::search::print_statistics(printer, summary, out)?;
+            text::statistics::print_hunt(printer, summary, out)?;
             Ok(accounts)
         } else {
             let accounts = explainer.explain_search(built, summary, questions, &mut io::sink())?;
@@ -317,7 +324,7 @@ impl FinishedSearch<'_> {
         if is_brief {
             match &self.printed_run {
                 Some(run) => self.print_result_after_run(run, out)?,
-                None => brief::search::print_ending(self.printer, self.summary, "", out)?,
+                None => text::search::print_ending(self.printer, self.summary, "", out)?,
             }
         }
 
@@ -368,22 +375,22 @@ fn explain_causes_briefly(
     let mut accounts = Vec::new();
     for cause in &all_causes {
         let Some(case) = cases.iter().find(|case| case.has_cause(cause)) else {
-            brief::search::print_cause_without_account(printer, cause, out)?;
+            text::search::print_cause_without_account(printer, cause, out)?;
             continue;
         };
-        let heading_height = brief::search::print_heading_of_account(printer, cause, out)?;
+        let heading_height = text::search::print_heading_of_account(printer, cause, out)?;
 
         if interrupts::received().is_none()
             && let Some(seed_account) = explainer.build_account(case)?
         {
-            brief::search::print_account(printer, built, summary, &seed_account, heading_height, out)?;
+            text::search::print_account(printer, built, summary, &seed_account, heading_height, out)?;
             accounts.push((seed_account, case));
         }
     }
 
     for (seed_account, case) in &mut accounts {
         explainer.run_trials(seed_account, case)?;
-        brief::causes::print_trials(seed_account, all_causes.len() == 1, environment, out)?;
+        text::causes::print_trials(seed_account, all_causes.len() == 1, environment, out)?;
     }
     Ok(accounts.into_iter().map(|(seed_account, _)| seed_account).collect())
 }

@@ -1,4 +1,4 @@
-//! Prints a shrunk walk in the short text: its numbered steps, the nodes after each one, and the violation.
+//! Prints a shrunk walk: its numbered steps, the nodes after each one, and the violation.
 //!
 //! A *walk* is a run of random *large steps*, such as "S2 times out until it leads". Its *account* lists the few events
 //! that led to the violation. The steps replace most of the account, so only its *wrong step* is printed: the action of
@@ -7,9 +7,9 @@
 use super::causes;
 use crate::cli::output::paint::{BAD, BOLD, FAINT, wrap};
 use crate::cli::output::screen::{Detail, Screen};
+use crate::cli::output::search_printer::SearchPrinter;
 use crate::cli::results::shrunk_run::ShrunkRun;
 use crate::cluster::Built;
-use crate::environment::Environment;
 use anstyle::Style;
 use raftbox_event::printable;
 use raftbox_explain::failure::{BriefRow, RowKind, WRONG};
@@ -17,14 +17,15 @@ use raftbox_scenario::Setting;
 use raftbox_tools::steps::LEGEND;
 use std::io::{self, Write};
 
-/// Prints a walk. To fit `height` lines, it leaves out the states of the nodes, beginning with the earliest steps.
+/// Prints a walk. To fit `height` lines, the short text leaves out the states of the nodes, the earliest first.
 pub(crate) fn print(
     shrunk_run: &ShrunkRun,
     built: &Built,
     height: usize,
-    environment: &Environment,
+    printer: &SearchPrinter<'_>,
     out: &mut dyn Write,
 ) -> io::Result<()> {
+    let environment = printer.environment;
     let ShrunkRun { shrunk, seed, rows, seed_account, .. } = shrunk_run;
     let seed_account = &seed_account.as_ref().map(|seed_account| causes::with_code(seed_account, built));
 
@@ -32,14 +33,14 @@ pub(crate) fn print(
     if rows.is_empty()
         && let Some(seed_account) = seed_account
     {
-        let message = Screen::new(environment.width).marked(' ', BAD, &format!("in the shrunk run: {}", shrunk.what));
+        let message = printer.screen().marked(' ', BAD, &format!("in the shrunk run: {}", shrunk.what));
         write!(out, "{message}")?;
         return causes::account(seed_account, height.saturating_sub(message.lines().count()), false, environment)
             .print(out);
     }
 
     let width = environment.width;
-    let mut screen = Screen::new(width);
+    let mut screen = printer.screen();
     screen.add(format!("\n{BOLD}Seed {seed}, shrunk from {} steps to {}{BOLD:#}\n", shrunk.before, shrunk.len()));
     screen.add(format!("{FAINT}{}{FAINT:#}\n", wrap(LEGEND, 0, width)));
 
@@ -90,11 +91,14 @@ fn describe_setting(key: &str, value: &Setting) -> String {
 
 /// Adds the node's action that caused the violation, with its source line, and any step that a node failed to take.
 fn add_marked_step(screen: &mut Screen, account: &[BriefRow], width: Option<usize>) {
+    let source_line = |text: &str| format!("  {BOLD}{}{BOLD:#}\n", wrap(text, 2, width));
     for BriefRow { label, text, kind, .. } in account {
         match kind {
             // The violation right above has the mark of the wrong step already.
             RowKind::MarkedStep => screen.add(screen.marked(' ', Style::new(), text)),
-            RowKind::MarkedSource => screen.add(format!("  {BOLD}{}{BOLD:#}\n", wrap(text, 2, width))),
+            RowKind::MarkedSource(with_callers) => {
+                screen.add_by_verbosity(source_line(with_callers), source_line(text))
+            }
             RowKind::Duty => screen.add(screen.marked(' ', BOLD, &format!("{label}: {text}"))),
             RowKind::Code => screen.add_code(text, 2),
             RowKind::Step(_) | RowKind::Source | RowKind::Finding => {}

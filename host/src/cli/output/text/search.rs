@@ -1,4 +1,4 @@
-//! Prints the result of a *search*, many seeds of the same code, in the short text: its causes, limits and verdict.
+//! Prints the result of a *search*, many seeds of the same code: its causes, limits and verdict.
 //!
 //! A *cause* is a group of failures that differ only in details. Its *account* lists the few events that led to one of
 //! them. The *scope* counts the requested faults and checks, and the *limits* name those that never happened.
@@ -7,20 +7,22 @@
 //! from `raftbox keep`.
 
 use super::causes::{self, TRIAL_LINES};
-use super::walk;
+use super::{statistics, walk};
 use crate::Summary;
 use crate::cli::output::hints::{hint_if_no_notes, only_seed_note};
 use crate::cli::output::measure::{describe_growth, describe_outages};
 use crate::cli::output::paint::{DOUBT, FAINT, GOOD, format_thousands};
-use crate::cli::output::scope::{add_acceptance, add_brief_limits};
-use crate::cli::output::screen::{Detail, FAILURE_LINES, Screen};
-use crate::cli::output::search_printer::SearchPrinter;
+use crate::cli::output::scope::{add_acceptance, add_limits};
+use crate::cli::output::screen::{Detail, FAILURE_LINES, Screen, Verbosity};
+use crate::cli::output::search_printer::{SearchPrinter, TextStyle};
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::conclusion::is_relevant_gap;
 use crate::cli::results::shrunk_run::{FailingWalk, ShrunkRun};
 use crate::cluster::Built;
+use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::causes::Cause;
 use raftbox_tools::scope::{Scope, Topic};
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 /// The lines that a search without a failure should have at most.
@@ -35,10 +37,33 @@ const NEXT_LINES: usize = 4;
 /// The most properties that a pass names.
 const NAMED_MAX: usize = 3;
 
+/// Prints the failures of a seed, and the command that repeats it.
+///
+/// `--verbose` does so while the search runs, in the order of the seeds. So the threads do not change the text.
+pub(crate) fn print_failed_seed(
+    printer: &SearchPrinter<'_>,
+    seed: u64,
+    failures: &[Failure],
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let mut screen = printer.screen();
+    let mut printed_causes = BTreeSet::new();
+    for failure in failures {
+        // Programs can exit several times in one run for the same cause.
+        let is_repetition = failure.exit.is_some() && !printed_causes.insert(&failure.cause);
+        if !is_repetition {
+            let message = causes::message_in_search(failure, printer);
+            causes::add_failure(&mut screen, failure, &format!("seed {seed}: {message}"));
+        }
+    }
+    causes::add_command(&mut screen, seed, printer);
+    screen.print(out)
+}
+
 /// Prints some causes without accounts.
 pub(crate) fn print_causes(printer: &SearchPrinter<'_>, causes: &[&Cause], out: &mut dyn Write) -> io::Result<()> {
     for cause in causes {
-        let message = printer.about.tested.describe(&causes::without_wrong_remedy(&cause.first));
+        let message = causes::message_in_search(&cause.first, printer);
         causes::heading_in_search(cause, &message, printer).print(out)?;
     }
     Ok(())
@@ -112,12 +137,12 @@ pub(crate) fn print_walks(
         let heading = causes::heading_in_search(&Cause { seed, ..cause.clone() }, property, printer);
         heading.print(out)?;
         let height = lines_for_cause(printer, summary).saturating_sub(heading.height());
-        walk::print(shrunk_run, built, height, printer.environment, out)?;
+        walk::print(shrunk_run, built, height, printer, out)?;
     }
     causes::short_list(&others, printer).print(out)
 }
 
-/// Prints the limits and the verdict. `remark` is part of the verdict.
+/// Prints the end of the short text: the limits and the verdict. `remark` is part of the verdict.
 pub(crate) fn print_ending(
     printer: &SearchPrinter<'_>,
     summary: &Summary,
@@ -132,7 +157,7 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
     let scope = summary.scope();
     // Only the search of a kept file has a situation: the faults and settings under which its bug once appeared.
     let is_kept = scope.total(Topic::Situation).is_some();
-    let mut screen = Screen::new(printer.environment.width);
+    let mut screen = printer.screen();
 
     if summary.failures.is_empty() && is_kept {
         if let Some(line) = scope.situation_line() {
@@ -145,14 +170,9 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
         add_acceptance(&mut screen, summary.failures.values().flatten());
     }
 
-    if !summary.mended.is_empty() {
-        let seeds = Vec::from_iter(summary.mended.iter().map(u64::to_string)).join(", ");
-        let list = screen.marked('✓', GOOD, &format!("seeds that failed before, and pass now: {seeds}"));
-        let count = screen.marked('✓', GOOD, &format!("{} seeds failed before, and pass now", summary.mended.len()));
-        screen.add_either(list, Detail::Statistics, count);
-    }
-    add_brief_limits(&mut screen, &scope, summary.failures.is_empty(), &|gap| is_relevant_gap(gap, summary));
-    for note in hint_if_no_notes(summary).into_iter().chain(single_seed_note(summary)) {
+    add_mended_seeds(&mut screen, summary);
+    add_limits_of_search(&mut screen, summary);
+    if let Some(note) = single_seed_note(summary) {
         screen.add(screen.marked('·', DOUBT, &note));
     }
 
@@ -166,6 +186,81 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
 
     screen.fit(PASS_LINES - TITLE_LINES - causes::pace_lines(printer.about.tested));
     screen
+}
+
+/// Prints the whole result for `--verbose`: the verdict, its limits and its causes. The accounts can follow.
+pub(crate) fn print_full_result(
+    printer: &SearchPrinter<'_>,
+    summary: &Summary,
+    remark: &str,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    if let Some(compiler_messages) = &printer.about.build {
+        return writeln!(out, "{compiler_messages}\nFAIL\t{} [build failed]", printer.about.name);
+    }
+
+    let mut screen = printer.screen();
+    add_mended_seeds(&mut screen, summary);
+    screen.add(printer.verdict_line(summary, remark) + "\n");
+    add_limits_of_search(&mut screen, summary);
+    add_shortest_runs(&mut screen, printer, summary);
+    add_acceptance(&mut screen, summary.failures.values().flatten());
+    if let Some(coverage) = summary.tally.coverage.summary() {
+        screen.add(format!("  {FAINT}{coverage}{FAINT:#}\n"));
+    }
+    screen.print(out)?;
+
+    // A hunt has these counts in its statistics.
+    if printer.text_style() == TextStyle::GoTest {
+        statistics::print_overview(printer, summary, out)?;
+    }
+    out.flush()
+}
+
+/// Adds the causes below a list of all failed seeds, each with its shortest run.
+fn add_shortest_runs(screen: &mut Screen, printer: &SearchPrinter<'_>, summary: &Summary) {
+    // If each cause has one seed, the causes would repeat that list.
+    let all_causes = summary.causes_by_frequency();
+    if all_causes.iter().all(|cause| cause.seeds == 1) {
+        return;
+    }
+
+    match all_causes.as_slice() {
+        [cause] if Some(cause.seed) == summary.first() => {
+            screen.add(format!("  They fail in the same way, and seed {} has the shortest run.\n", cause.seed));
+            return;
+        }
+        [_] => screen.add("\nThey fail in the same way. This is the shortest run:\n".into()),
+        several => screen.add(format!("\nThey fail in {} ways. These are their shortest runs:\n", several.len())),
+    }
+    for cause in all_causes {
+        causes::add_heading_in_search(screen, cause, &causes::message_in_search(&cause.first, printer), printer);
+    }
+}
+
+/// Adds the seeds that have failed in the ledger of an earlier search.
+fn add_mended_seeds(screen: &mut Screen, summary: &Summary) {
+    if !summary.mended.is_empty() {
+        let seeds = Vec::from_iter(summary.mended.iter().map(u64::to_string)).join(", ");
+        let list = screen.marked('✓', GOOD, &format!("seeds that failed before, and pass now: {seeds}"));
+        let count = screen.marked('✓', GOOD, &format!("{} seeds failed before, and pass now", summary.mended.len()));
+        screen.add_either(list, Detail::Statistics, count);
+    }
+}
+
+/// Prints all limits of a search, whatever the flags say.
+pub(crate) fn print_limits(printer: &SearchPrinter<'_>, summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+    let mut screen = Screen::new(printer.environment.width, Verbosity::Full);
+    add_limits_of_search(&mut screen, summary);
+    screen.print(out)
+}
+
+/// Adds the parts that the search has excused or has not tested.
+fn add_limits_of_search(screen: &mut Screen, summary: &Summary) {
+    add_limits(screen, &summary.scope(), summary.failures.is_empty(), &|gap| is_relevant_gap(gap, summary));
+    if let Some(hint) = hint_if_no_notes(summary) {
+        screen.add(screen.marked('·', DOUBT, &hint));
+    }
 }
 
 /// Adds how much a search without failures has tested, and what it has measured.

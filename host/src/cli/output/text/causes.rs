@@ -1,4 +1,4 @@
-//! Prints each cause of failure in the short text: its message, the command that repeats it, and its account.
+//! Prints each cause of failure: its message, the command that repeats it, and its account.
 //!
 //! A *cause* is a group of failures that differ only in details. Its *account* lists the few events that led to one
 //! of them. Its *trials* are further runs with fewer faults, whose results come later.
@@ -14,7 +14,7 @@
 
 use crate::cli::arguments::bug_report::BugReport;
 use crate::cli::output::paint::{BAD, BOLD, DOUBT, FAINT, format_seed_count};
-use crate::cli::output::screen::{Detail, ROW_INDENT, Screen};
+use crate::cli::output::screen::{Detail, ROW_INDENT, Screen, Verbosity};
 use crate::cli::output::search_printer::SearchPrinter;
 use crate::cli::output::{account, bug_report};
 use crate::cli::results::account::SeedAccount;
@@ -62,7 +62,7 @@ pub(crate) fn message(failure: &Failure) -> String {
 /// that bug.
 ///
 /// The checker still adds the offer, because users' known failures can contain the whole message.
-pub(crate) fn without_wrong_remedy(failure: &Failure) -> Failure {
+fn without_wrong_remedy(failure: &Failure) -> Failure {
     let mut failure = failure.clone();
     if let Some(breach) = &mut failure.breach
         && breach.clues.iter().any(|clue| matches!(clue, Clue::LateSync(..)))
@@ -73,23 +73,34 @@ pub(crate) fn without_wrong_remedy(failure: &Failure) -> Failure {
     failure
 }
 
+/// Returns the message of a failure in a search. That of a test names no event.
+pub(super) fn message_in_search(failure: &Failure, printer: &SearchPrinter<'_>) -> String {
+    printer.about.tested.describe(&without_wrong_remedy(failure))
+}
+
 /// Returns the heading of a cause in a search, with the command that repeats its example.
 pub(crate) fn heading_in_search(cause: &Cause, message: &str, printer: &SearchPrinter<'_>) -> Screen {
-    let mut screen = heading(cause, &format!("{}: {message}", failing_seeds(cause)), printer.environment);
-    add_command(&mut screen, cause, printer);
+    let mut screen = printer.screen();
+    screen.add("\n".into());
+    add_heading_in_search(&mut screen, cause, message, printer);
     screen
+}
+
+/// Adds the text of [`heading_in_search`], without the empty line above it.
+pub(super) fn add_heading_in_search(screen: &mut Screen, cause: &Cause, message: &str, printer: &SearchPrinter<'_>) {
+    add_heading(screen, cause, &format!("{}: {message}", failing_seeds(cause)));
+    add_command(screen, cause.seed, printer);
 }
 
 /// Returns one paragraph with two lines for each cause: its seeds and property, and the command that repeats it.
 pub(crate) fn short_list(causes: &[&Cause], printer: &SearchPrinter<'_>) -> Screen {
-    let mut screen = Screen::new(printer.environment.width);
+    let mut screen = printer.screen();
     if !causes.is_empty() {
         screen.add("\n".into());
     }
     for cause in causes {
-        let (mark, style) = mark_and_style(cause);
-        screen.add(screen.marked(mark, style, &format!("{}: {}", failing_seeds(cause), cause.first.property)));
-        add_command(&mut screen, cause, printer);
+        add_failure(&mut screen, &cause.first, &format!("{}: {}", failing_seeds(cause), cause.first.property));
+        add_command(&mut screen, cause.seed, printer);
     }
     screen
 }
@@ -99,33 +110,38 @@ fn failing_seeds(cause: &Cause) -> String {
     if cause.seeds == 1 { format!("seed {}", cause.seed) } else { format_seed_count(cause.seeds) }
 }
 
-fn add_command(screen: &mut Screen, cause: &Cause, printer: &SearchPrinter<'_>) {
-    if let Some(command) = printer.about.reproduction_command(cause.seed) {
+/// Adds the command that repeats a seed.
+pub(crate) fn add_command(screen: &mut Screen, seed: u64, printer: &SearchPrinter<'_>) {
+    if let Some(command) = printer.about.reproduction_command(seed) {
         screen.add(format!("  {FAINT}{command}{FAINT:#}\n"));
     }
 }
 
-/// A failure without an event is a property that could not be judged, so it gets a question mark.
-fn mark_and_style(cause: &Cause) -> (char, Style) {
-    if cause.first.event.is_some() { ('✗', BAD) } else { ('?', DOUBT) }
+/// Adds a sentence about a failure, behind its mark.
+pub(super) fn add_failure(screen: &mut Screen, failure: &Failure, sentence: &str) {
+    // A failure without an event is a property that could not be judged.
+    let (mark, style) = if failure.event.is_some() { ('✗', BAD) } else { ('?', DOUBT) };
+    screen.add(screen.marked(mark, style, sentence));
 }
 
-/// Returns the message of a cause, with the properties that failed after it.
-pub(crate) fn heading(cause: &Cause, message: &str, environment: &Environment) -> Screen {
-    let mut screen = Screen::new(environment.width);
-    let (mark, style) = mark_and_style(cause);
-    screen.add("\n".into());
-    screen.add(screen.marked(mark, style, message));
-
-    let later = Vec::from_iter(cause.later.keys().map(String::as_str));
-    if !later.is_empty() {
-        // List the names only if they take no more lines than their count does. `add_either` offers both texts, and
-        // `drop_all_details` picks the second one if that saves a line.
-        let names = screen.marked(' ', Style::new(), &format!("failed later: {}", later.join(", ")));
-        screen.add_either(names, Detail::Statistics, format!("  failed later: {} other properties\n", later.len()));
-        screen.drop_all_details();
+/// Adds the message of a cause, with the properties that failed after it.
+pub(super) fn add_heading(screen: &mut Screen, cause: &Cause, message: &str) {
+    add_failure(screen, &cause.first, message);
+    if cause.later.is_empty() {
+        return;
     }
-    screen
+
+    let has_counts = screen.verbosity == Verbosity::Full && cause.seeds > 1;
+    let mut later = Vec::new();
+    for (property, seeds) in &cause.later {
+        later.push(if has_counts { format!("{property} in {}", format_seed_count(*seeds)) } else { property.clone() });
+    }
+
+    // List the names only if they take no more lines than their count does. `add_either` offers both texts, and
+    // `drop_all_details` picks the second one if that saves a line.
+    let names = screen.marked(' ', Style::new(), &format!("failed later: {}", later.join(", ")));
+    screen.add_either(names, Detail::Statistics, format!("  failed later: {} other properties\n", later.len()));
+    screen.drop_all_details();
 }
 
 /// Returns a copy of an account, with excerpts of the user's code added. The original must stay without them, because a
@@ -135,7 +151,7 @@ pub(crate) fn with_code(seed_account: &SeedAccount, built: &Built) -> SeedAccoun
         .remove(0)
 }
 
-/// Returns the text of an account. It drops details until the text fits `height` lines.
+/// Returns the short text of an account. It drops details until the text fits `height` lines.
 ///
 /// It ends with the command for the debugger, unless its trials will follow right below it.
 pub(crate) fn account(
@@ -153,12 +169,12 @@ pub(crate) fn account(
         "raftbox cannot identify the wrong step"
     };
 
-    let mut screen = Screen::new(environment.width);
+    let mut screen = Screen::new(environment.width, Verbosity::Short);
     screen.add(format!("\n{BOLD}{}{BOLD:#} ({legend})\n", account::title(seed_account.seed)));
     add_rows(&mut screen, seed_account.account.brief_rows());
 
     // The rows of the trials come later, but need their lines too.
-    let mut later_rows = Screen::new(environment.width);
+    let mut later_rows = Screen::new(environment.width, Verbosity::Short);
     add_rows(&mut later_rows, seed_account.account.brief_rows_of_trials());
     let debugger_row = Vec::from_iter(seed_account.account.brief_row_of_debugger());
     add_rows(if trials_follow { &mut later_rows } else { &mut screen }, debugger_row);
@@ -180,7 +196,7 @@ pub(crate) fn print_trials(
         rows.extend(seed_account.account.brief_row_of_debugger());
     }
 
-    let mut screen = Screen::new(environment.width);
+    let mut screen = Screen::new(environment.width, Verbosity::Short);
     if !is_only_cause && !rows.is_empty() {
         screen
             .add(format!("\n{BOLD}Trials of seed {}{BOLD:#} ({})\n", seed_account.seed, seed_account.account.property));
@@ -196,7 +212,7 @@ fn add_rows(screen: &mut Screen, rows: Vec<BriefRow>) {
         // resulting harm. Faults and other steps with a `✗` get `DOUBT`, which is yellow.
         let style = match kind {
             RowKind::MarkedStep => BAD,
-            RowKind::MarkedSource | RowKind::Duty => BOLD,
+            RowKind::MarkedSource(_) | RowKind::Duty => BOLD,
             RowKind::Source => FAINT,
             RowKind::Step(_) if mark == '✗' || mark == FAULT => DOUBT,
             RowKind::Step(_) | RowKind::Finding | RowKind::Code => Style::new(),
@@ -207,7 +223,7 @@ fn add_rows(screen: &mut Screen, rows: Vec<BriefRow>) {
             RowKind::Code => screen.add_code(&text, ROW_INDENT),
             RowKind::Source => screen.add_optional(row, Detail::Source),
             RowKind::Finding if label == previous_label => screen.add_optional(row, Detail::Repetition),
-            RowKind::MarkedStep | RowKind::MarkedSource | RowKind::Duty | RowKind::Finding => screen.add(row),
+            RowKind::MarkedStep | RowKind::MarkedSource(_) | RowKind::Duty | RowKind::Finding => screen.add(row),
         }
         previous_label = label;
     }

@@ -1,25 +1,26 @@
-//! Prints one seed in the short text: its story, its causes of failure, the limits of its result, and its verdict.
+//! Prints one seed: its story, its causes of failure, the limits of its result, and its verdict.
 //!
 //! The *story* has the main events of the run in sentences. A *cause* is a group of failures that differ only in
 //! details. Its *account* lists the few events that led to it, and its *trials* are further runs with fewer faults. The
 //! *limits* name all that the run has not tested.
 //!
-//! The whole text should fit [`FAILURE_LINES`]. The limits and the causes take their lines first, and the story gets
+//! The short text should fit [`FAILURE_LINES`]. The limits and the causes take their lines first, and the story gets
 //! the rest.
 
 use super::causes::{self, TRIAL_LINES};
-use crate::cli::output::paint::{self, DOUBT, FAINT, format_thousands, wrap};
-use crate::cli::output::remarks;
-use crate::cli::output::scope::{Sign, add_acceptance, add_brief_limits};
-use crate::cli::output::screen::{FAILURE_LINES, Screen};
+use super::{node_table, properties, story};
+use crate::cli::arguments::output_options::OutputOptions;
+use crate::cli::output::paint::{FAINT, wrap};
+use crate::cli::output::scope::{Sign, add_acceptance, add_limits};
+use crate::cli::output::screen::{FAILURE_LINES, Screen, Verbosity};
+use crate::cli::output::{remarks, state};
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::report::Report;
 use crate::environment::Environment;
 use crate::{Error, Summary};
-use raftbox_check::{Ruling, Status};
+use raftbox_check::{TRAP, is_seen_by_clients};
 use raftbox_event::printable;
-use raftbox_explain::timeline::{Entry, FAULT, seconds};
-use raftbox_scenario::judgement::{EXPECTATION, first_breach};
+use raftbox_scenario::judgement::{EXPECTATION, Failure, first_breach};
 use raftbox_tools::hunt::causes::{Cause, Tested};
 use raftbox_tools::search::{About, Conclusion};
 use std::io::{self, Write};
@@ -51,7 +52,8 @@ pub(crate) fn print_story_and_causes(
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     let frame_lines = causes::pace_lines(Tested::of(&report.header.plan.scenario)) + FRAME_LINES;
-    let free_lines = FAILURE_LINES.saturating_sub(frame_lines + TRIAL_LINES + limits(report, environment)?.height());
+    let free_lines =
+        FAILURE_LINES.saturating_sub(frame_lines + TRIAL_LINES + short_limits(report, environment)?.height());
 
     let mut screens = Vec::new();
     for cause in causes_of(report) {
@@ -61,7 +63,9 @@ pub(crate) fn print_story_and_causes(
             Some(_) => causes::message_above_account(&cause.first),
             None => causes::message(&cause.first),
         };
-        let heading = causes::heading(&cause, &message, environment);
+        let mut heading = Screen::new(environment.width, Verbosity::Short);
+        heading.add("\n".into());
+        causes::add_heading(&mut heading, &cause, &message);
         let height = free_lines.saturating_sub(heading.height());
         screens.push(heading);
         if let Some(seed_account) = seed_account {
@@ -76,13 +80,13 @@ pub(crate) fn print_story_and_causes(
         let entries =
             Vec::from_iter(outline.iter().filter(|entry| entry.event_number() <= breach.event && entry.at <= shown_at));
         let height = free_lines.saturating_sub(screens.iter().map(Screen::height).sum());
-        print_end_of_story(&entries, height, environment, out)?;
+        story::print_end(&entries, height, environment, out)?;
     } else if !outline.is_empty() {
         let about = &report.header.plan.scenario.about;
         if !about.is_empty() {
             writeln!(out, "{}", wrap(&printable(about), 0, environment.width))?;
         }
-        print_end_of_story(&Vec::from_iter(outline), free_lines, environment, out)?;
+        story::print_end(&Vec::from_iter(outline), free_lines, environment, out)?;
     }
 
     for screen in &screens {
@@ -102,70 +106,73 @@ pub(crate) fn causes_of(report: &Report<'_>) -> Vec<Cause> {
     Summary::from_failures(about, 1, [(plan.seed, failures)]).causes_by_frequency().into_iter().cloned().collect()
 }
 
-/// Prints as many of the last entries of a story as fit a height.
-pub(crate) fn print_end_of_story(
-    entries: &[&Entry],
-    height: usize,
+/// Prints the short text between the causes and the digest.
+pub(crate) fn print_limits(report: &Report<'_>, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
+    Ok(short_limits(report, environment)?.print(out)?)
+}
+
+fn short_limits(report: &Report<'_>, environment: &Environment) -> Result<Screen, Error> {
+    let mut screen = Screen::new(environment.width, Verbosity::Short);
+    screen.add("\n".into());
+    add_remarks_and_limits(&mut screen, report, environment)?;
+    Ok(screen)
+}
+
+/// Prints the whole result for `--verbose`, but not its accounts.
+pub(crate) fn print_full_result(
+    report: &Report<'_>,
+    output: &OutputOptions,
     environment: &Environment,
     out: &mut dyn Write,
-) -> io::Result<()> {
-    let screen = Screen::new(environment.width);
-    let mut rows = Vec::new();
-    // An empty line and the count of the earlier entries come before the rows.
-    let mut used_lines = 2;
-    for entry in entries.iter().rev() {
-        let style = if entry.mark == FAULT { DOUBT } else { paint::tone(entry.tone) };
-        let row = screen.row(&seconds(entry.at), entry.mark, style, &entry.text);
-        used_lines += row.lines().count();
-        if used_lines > height {
-            break;
-        }
-        rows.push(row);
-    }
-    if rows.is_empty() {
-        return Ok(());
+) -> Result<(), Error> {
+    // raftbox does not know the terms and logs of programs, so they get no table.
+    if !output.quiet && !report.header.plan.scenario.has_programs() {
+        node_table::print(report, environment, out)?;
     }
 
-    writeln!(out)?;
-    if rows.len() < entries.len() {
-        write!(out, "{}", screen.row("", '…', FAINT, "--verbose prints the earlier events"))?;
+    let mut screen = Screen::new(environment.width, Verbosity::Full);
+    screen.add("\n".into());
+    let causes = causes_of(report);
+    for cause in &causes {
+        causes::add_heading(&mut screen, cause, &causes::message(&cause.first));
     }
-    for row in rows.iter().rev() {
-        write!(out, "{row}")?;
+    for failure in report.failures() {
+        if causes.iter().all(|cause| cause.first != failure) && matters_on_its_own(report, &failure) {
+            causes::add_failure(&mut screen, &failure, &causes::message(&failure));
+        }
+    }
+    properties::add_held(&mut screen, report);
+    add_remarks_and_limits(&mut screen, report, environment)?;
+    screen.print(out)?;
+
+    for state in &report.states {
+        state::print(state, environment, out)?;
     }
     Ok(())
 }
 
-/// Prints everything between the causes and the digest.
-pub(crate) fn print_limits(report: &Report<'_>, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
-    Ok(limits(report, environment)?.print(out)?)
+/// Whether a failure has a message worth reading, although it may follow from an earlier one. One bug breaks many
+/// rules, so the other ones are only named.
+fn matters_on_its_own(report: &Report<'_>, failure: &Failure) -> bool {
+    let Some(breach) = &failure.breach else { return failure.property != EXPECTATION };
+    let is_from_program_output = report.header.plan.scenario.has_programs() && !breach.is_from_facts();
+    is_from_program_output || is_seen_by_clients(&failure.property) || failure.property == TRAP
 }
 
-/// Returns everything between the causes and the digest: expectations, remarks, and what was not judged.
-fn limits(report: &Report<'_>, environment: &Environment) -> Result<Screen, Error> {
+/// Adds the expectations, the remarks, and all that was not judged.
+fn add_remarks_and_limits(screen: &mut Screen, report: &Report<'_>, environment: &Environment) -> Result<(), Error> {
     let has_failed = report.has_failed();
-    let mut screen = Screen::new(environment.width);
-    screen.add("\n".into());
-    add_acceptance(&mut screen, &report.failures());
+    add_acceptance(screen, &report.failures());
 
     let mut expectations = Vec::new();
     remarks::print_expectations(report, environment, &mut expectations)?;
     screen.add(String::from_utf8_lossy(&expectations).into_owned());
 
-    if !has_failed {
-        // The run has not failed, so any violation here is one that the scenario expects, or lists as known.
-        if let Some(breach) = report.rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event) {
-            let sentence = format!("{} is violated at {}: {breach}", breach.property, seconds(breach.at));
-            screen.add(screen.marked('·', DOUBT, &sentence));
-        }
-        let unobserved = report.rulings.iter().filter(|ruling| matches!(ruling.status, Status::Unobserved(_)));
-        let mut names = Vec::from_iter(unobserved.map(|ruling| ruling.property));
-        names.retain(|name| report.scope.disabled_properties().all(|(property, _)| property != *name));
-        if !names.is_empty() {
-            screen.add(screen.marked('·', DOUBT, &format!("inconclusive: {}", names.join(", "))));
-        }
+    if !has_failed || screen.verbosity == Verbosity::Full {
+        properties::add_accepted_violations(screen, report);
+        properties::add_inconclusive(screen, report);
     }
-    add_brief_limits(&mut screen, &report.scope, !has_failed, &|gap| report.is_relevant(gap));
+    add_limits(screen, &report.scope, !has_failed, &|gap| report.is_relevant(gap));
 
     let mut errors = Vec::new();
     remarks::print_errors(report, environment, &mut errors)?;
@@ -174,14 +181,14 @@ fn limits(report: &Report<'_>, environment: &Environment) -> Result<Screen, Erro
     if has_failed {
         screen.drop_all_details();
     }
-    Ok(screen)
+    Ok(())
 }
 
 /// Prints the verdict. `conclusion` also covers the comparison with a recording.
 pub(crate) fn print_verdict(report: &Report<'_>, conclusion: Conclusion, out: &mut dyn Write) -> io::Result<()> {
     let seed = report.header.plan.seed;
     let sentence = match conclusion {
-        Conclusion::Pass => describe_pass(report),
+        Conclusion::Pass => properties::describe_pass(report),
         Conclusion::Failure if !report.has_failed() => "the run differs from its recording".into(),
         Conclusion::Failure | Conclusion::FailedBuild => format!("seed {seed} failed"),
         Conclusion::NoResult | Conclusion::Interrupted => format!("seed {seed} has no result"),
@@ -190,20 +197,7 @@ pub(crate) fn print_verdict(report: &Report<'_>, conclusion: Conclusion, out: &m
     writeln!(out, "{style}{mark} {sentence}{style:#}")
 }
 
-/// Says how much a passing run has shown.
-pub(crate) fn describe_pass(report: &Report<'_>) -> String {
-    if report.rulings.iter().any(Ruling::is_violated) {
-        return "the run has only expected or known violations".into();
-    }
-
-    let held = Vec::from_iter(report.rulings.iter().filter(|ruling| ruling.status == Status::Held));
-    let judged = held.iter().filter(|ruling| ruling.is_judged()).count();
-    let mut sentence = if judged == 1 { "1 property held".to_owned() } else { format!("{judged} properties held") };
-    if let operations @ 2.. = report.summary.timeline.tally().acknowledged {
-        sentence += &format!(" over {} operations", format_thousands(operations));
-    }
-    if judged < held.len() {
-        sentence += &format!("; {} more did not apply to this run", held.len() - judged);
-    }
-    sentence
+/// Says how much a passing run has shown, if the verdict is that of its search.
+pub(crate) fn print_evidence(report: &Report<'_>, out: &mut dyn Write) -> io::Result<()> {
+    writeln!(out, "{FAINT}·{FAINT:#} {}", properties::describe_pass(report))
 }
