@@ -3,7 +3,7 @@
 import js from "@eslint/js";
 import globals from "globals";
 
-const scripts = ["node-guest/script/**", "host/tools/workshop/**", "tests/guests/**"];
+const scripts = ["node-guest/script/**", "host/teaching/workshop/**", "tests/guests/**"];
 const scriptGlobals = Object.fromEntries(["me", "peers", "settings", "send", "persist", "apply"].map((name) => [name, "readonly"]));
 
 export default [

@@ -19,7 +19,7 @@ use raftbox_check::assumptions::{ASSUMPTIONS, NUMBERS};
 use raftbox_check::duties::Duty;
 use raftbox_check::needs::NEEDS;
 use raftbox_check::{CLAIMS, Checkers, is_step_rule};
-use raftbox_tools::workshop::Rule;
+use raftbox_teaching::workshop::Rule;
 
 struct Property {
     name: String,

@@ -11,6 +11,10 @@ use std::fs;
 /// Folders that do not count as sources of the host: the crates that users get, and tests that start the command.
 const APART: [&str; 3] = ["host/servers", "host/template", "host/tests"];
 
+/// The parts of the teaching crate that run plans and read the input of students. The others only show a run.
+const TEACHING_THAT_RUNS: [&str; 3] =
+    ["host/teaching/src/challenge", "host/teaching/src/experiment", "host/teaching/src/workshop"];
+
 /// Every Rust file of the project below a folder, with its path from the root and its text.
 pub(crate) fn sources(folder: &str) -> Vec<(String, String)> {
     let mut found = Vec::new();
@@ -139,8 +143,8 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
     };
     // The page may depend on these layers, none of which builds or runs programs. Its other dependencies are listed
     // exactly.
-    let layers =
-        ["check", "event", "explain", "observe", "scenario", "sim", "tools"].map(|name| format!("raftbox-{name}"));
+    let layers = ["check", "event", "explain", "observe", "scenario", "sim", "teaching", "tools"]
+        .map(|name| format!("raftbox-{name}"));
     let others = |path| Vec::from_iter(own(&manifest(path)).into_iter().filter(|name| !layers.contains(name)));
     assert_eq!(others("web/Cargo.toml"), ["raftbox-guest-bytes", "raftbox-web-engine", "raftbox-abi"]);
     assert_eq!(others("web/engine/Cargo.toml"), ["raftbox-guest-bytes", "raftbox-abi"]);
@@ -173,6 +177,7 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
         "explain",
         "tools",
         "debug",
+        "teaching",
     ]
     .map(|layer| format!("host/{layer}"));
     for below in layers.iter().map(String::as_str).chain(["host", "node-guest", "node-guest/abi", "node-guest/bytes"]) {
@@ -257,8 +262,8 @@ fn only_released_functions_read_the_text_of_a_violation() {
 fn the_story_and_the_film_never_read_their_own_words() {
     let words = [".starts_with(", ".ends_with(", ".strip_prefix(", ".split_once(", ".contains(\"", ".replacen("];
     // Guests describe their messages in a fixed form.
-    let readers = ["host/explain/src/view/message.rs"];
-    for folder in ["host/explain/src/figure", "host/explain/src/timeline", "host/explain/src/view"] {
+    let readers = [&["host/explain/src/view/message.rs"], &TEACHING_THAT_RUNS[..]].concat();
+    for folder in ["host/teaching/src", "host/explain/src/timeline", "host/explain/src/view"] {
         absent(folder, &words, &readers, "text is made last: read the data of a sentence or a message");
     }
 }
@@ -267,6 +272,19 @@ fn the_story_and_the_film_never_read_their_own_words() {
 fn runs_are_explained_from_their_events_alone() {
     // Only this dependency needs a test: the compiler enforces the direction between all other layers.
     assert!(!fs::read_to_string(root().join("host/explain/Cargo.toml")).unwrap().contains("raftbox-sim"));
+
+    // Lessons, figures and films share a crate with code that simulates.
+    absent("host/teaching/src", &["raftbox_sim", "raftbox_tools"], &TEACHING_THAT_RUNS, "read the events");
+}
+
+#[test]
+fn no_layer_uses_the_teaching_code() {
+    for entry in fs::read_dir(root().join("host")).unwrap() {
+        let folder = entry.unwrap().path();
+        let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap_or_default();
+        let uses_teaching = manifest.lines().any(|line| line.starts_with("raftbox-teaching"));
+        assert!(!uses_teaching, "{} uses raftbox-teaching, which lies above the core", folder.display());
+    }
 }
 
 #[test]

@@ -11,12 +11,12 @@ use raftbox_event::Micros;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_explain::view::Recording;
 use raftbox_explain::view::entry::NOOP;
-use raftbox_explain::view::film::line::{FilmLine as Told, Weight};
-use raftbox_explain::view::film::{Film, Speed};
 use raftbox_explain::view::message::Shape;
 use raftbox_explain::view::milestone::What;
 use raftbox_explain::view::picture::{Member, Node, Picture};
 use raftbox_observe::nodes::State;
+use raftbox_teaching::film::line::{FilmLine as Told, Weight};
+use raftbox_teaching::film::{Film, Speed};
 use raftbox_test_support::{header, header_of, recorded};
 
 /// Returns the film at the lowest level of detail, which shows only the main events.

@@ -13,11 +13,11 @@ use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_scenario::step::Step;
 use raftbox_scenario::teaching::challenge::Challenge;
 use raftbox_sim::simulation::Simulation;
+use raftbox_teaching::challenge::Attempt;
+use raftbox_teaching::challenge::clash::Clash;
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::folder::Folder;
 use raftbox_test_support::wasmtime_by;
-use raftbox_tools::challenge::Attempt;
-use raftbox_tools::challenge::clash::Clash;
 use raftbox_tools::share_link::ShareLink;
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Checks that the prepared experiments in `host/tools/experiments` show the effects that they claim, and that real
+//! Checks that the prepared experiments in `host/teaching/experiments` show the effects that they claim, and that real
 //! servers can be measured too.
 //!
 //! A *series* has the measurements of all seeds with one setting; `--compare` gives one for each value. `leaderless_us`
@@ -16,7 +16,7 @@ use std::fs;
 
 /// Measures a scenario of the experiments, and returns its series.
 fn measure(file: &str, flags: &str) -> Vec<Value> {
-    let path = in_checkout("host/tools/experiments").join(file);
+    let path = in_checkout("host/teaching/experiments").join(file);
     let mut words = vec!["hunt", path.to_str().unwrap(), "--measure", "--format=json"];
     words.extend(flags.split(' '));
     series_in(&command(&words).0)
@@ -37,7 +37,7 @@ fn mean(series: &Value, quantity: &str) -> f64 {
 
 #[test]
 fn figure_16_has_the_setup_of_the_paper() {
-    let scenario = fs::read_to_string(in_checkout("host/tools/experiments/figure-16.toml")).unwrap();
+    let scenario = fs::read_to_string(in_checkout("host/teaching/experiments/figure-16.toml")).unwrap();
     // Add steps that expect logs of 11, 10, 9 and 8 entries on S2 to S5.
     let lengths =
         (2..=5).map(|node| format!("{{ then = '0s', do = 'expect', that = 'log of S{node} = {}' }},", 13 - node));

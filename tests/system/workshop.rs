@@ -15,10 +15,10 @@ use raftbox_guest_build::script::{self, RAFT};
 use raftbox_scenario::plan::{Header, sha256};
 use raftbox_sim::engine::wasmtime::{Compiled, Options, Wasmtime};
 use raftbox_sim::gate;
-use raftbox_test_support::in_checkout;
-use raftbox_tools::workshop::{
+use raftbox_teaching::workshop::{
     self, ARENA, Rule, SKELETON, UNKNOWN_INTERPRETER, Verdict, WorkshopLink, invitations, stages,
 };
+use raftbox_test_support::in_checkout;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;

@@ -8,7 +8,7 @@ import { SPACE, measure } from "./figure-pen.js";
  * @typedef {{ is: T, new?: boolean }} Marked
  */
 /**
- * These are the types of `host/explain/src/figure/model.rs`.
+ * These are the types of `host/teaching/src/figure/model.rs`.
  * @typedef {{ first: number, last: number, marked?: boolean }} Column
  * @typedef {{ columns: number, index: number, term: number }} Snapshot
  * @typedef {{ ids: [number, number], role: Marked<string>, down?: boolean, term: Marked<number>, vote: Marked<string>,

@@ -1,7 +1,7 @@
 // The small shapes of the figure: texts, boxes, entries, and the tokens of a note. All lengths are in units of the type size.
 
 /**
- * These are the types of `host/explain/src/figure/model.rs`.
+ * These are the types of `host/teaching/src/figure/model.rs`.
  * @typedef {{ term: number, terms?: number | string, label: string, state: "memory" | "stored" | "committed" | "unsaved" | "deleted" | "folded" }} Entry
  * @typedef {{ text?: string, good?: string, bad?: string, fault?: string, entry?: Entry, members?: [number[], number[]], timer?: number }} Token
  * @typedef {{ size?: number, color?: string, weight?: number, anchor?: string }} Type

@@ -1,5 +1,5 @@
 // The whole figure of a lesson or a failure: its rows, the requests of clients, and the evidence for a step.
-// `host/explain/src/figure.rs` says what it shows.
+// `host/teaching/src/figure.rs` says what it shows.
 
 import { BANDS, Drawing, EVIDENCE, FigureElement, WORDS } from "./figure-drawing.js";
 import { LEGEND, LINE, NARROW, TRUNKS, sendersOf } from "./figure-layout.js";

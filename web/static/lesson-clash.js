@@ -1,6 +1,6 @@
 // Shows the evidence of a solved challenge in place of the cluster: two things that cannot both be true.
 //
-// `host/tools/src/challenge/clash.rs` finds them, and has the words. The technical account of the failure lies below this view, and
+// `host/teaching/src/challenge/clash.rs` finds them, and has the words. The technical account of the failure lies below this view, and
 // `lesson.css` shows only one of the two.
 
 import { button, make } from "./elements.js";

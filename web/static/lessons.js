@@ -4,7 +4,7 @@ import { framed } from "./lesson-frame.js";
 import { localLinkNote } from "./local.js";
 
 /**
- * These are the types of `host/src/assets/lesson_list.rs` and `host/explain/src/lesson.rs`.
+ * These are the types of `host/src/assets/lesson_list.rs` and `host/teaching/src/lesson.rs`.
  * @typedef {{ what: string, scenario: string, violates: string | null, fact: string | null }} Goal
  * @typedef {{ name: string, title: string, topic: string, level: string, minutes: number | null, keywords: string[], why: string, learnt: string,
  *   read: string[], word: string | null, rule: { name: string, on: string, off: string } | null, scenarios: string[],

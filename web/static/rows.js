@@ -1,4 +1,4 @@
-// The rows of the lecture's figure below the ring, while a run plays. `host/explain/src/figure/live.rs` chooses their entries.
+// The rows of the lecture's figure below the ring, while a run plays. `host/teaching/src/figure/live.rs` chooses their entries.
 
 import { Drawing, FigureElement } from "./figure-drawing.js";
 import { HEAD, LEGEND, Layout, NARROW, SPLIT } from "./figure-layout.js";

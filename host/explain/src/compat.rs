@@ -7,9 +7,7 @@
 //! | `account` | `Account`, the released form of a `JudgedRun` |
 //! | `board` | `Board`, the table of nodes that the lessons of earlier releases show |
 //! | `failures` | the functions that take failures as text |
-//! | `followed_write` | the copies of the write that a film follows |
 
 pub mod account;
 pub mod board;
 pub mod failures;
-mod followed_write;

@@ -16,7 +16,7 @@ use crate::failure::FailureAccount;
 use crate::marks::Tone;
 use crate::phrases::describe_call;
 use crate::timeline::{Entry, Timeline};
-use crate::view::film::narration::Narration;
+use crate::view::narration::Narration;
 use crate::watched_run;
 use raftbox_check::history::Operation;
 use raftbox_check::programs::{JudgedHistory, LOG_RULES, PROGRAMS};

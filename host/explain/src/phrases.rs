@@ -45,7 +45,7 @@ pub fn log_line(node: NodeId, log_level: u32, text: &str) -> String {
 }
 
 /// The most bytes that a quoted text shows.
-pub(crate) const QUOTED_MAX: usize = 24;
+pub const QUOTED_MAX: usize = 24;
 
 /// Returns bytes as a quoted text, or their number if there are many.
 fn quoted(bytes: &[u8]) -> String {
@@ -193,7 +193,8 @@ pub(crate) fn takes_snapshot(index: u64, term: u64) -> String {
     format!("takes a snapshot up to {index}@{term}")
 }
 
-pub(crate) const INSTALLS: &str = "installs a snapshot";
+/// The words for a node that takes over the snapshot of its leader.
+pub const INSTALLS: &str = "installs a snapshot";
 
 pub(crate) fn installs(index: u64, term: u64) -> String {
     format!("{INSTALLS} up to {index}@{term}")
@@ -220,7 +221,8 @@ pub(super) fn steps_down(node: NodeId, term: u64, reason: &str, new_leader: Node
 }
 
 /// Describes a configuration: its voters, in a joint one also the old voters, and its learners.
-pub(super) fn describe_members(voters: &[NodeId], outgoing: &[NodeId], learners: &[NodeId]) -> String {
+#[must_use]
+pub fn describe_members(voters: &[NodeId], outgoing: &[NodeId], learners: &[NodeId]) -> String {
     let mut text = format!("voters {}", node_names(voters));
     for (kind, nodes) in [("old voters", outgoing), ("learners", learners)] {
         if !nodes.is_empty() {
@@ -276,7 +278,8 @@ pub(super) fn ordinal(number: u32) -> String {
 }
 
 /// Lists the names of nodes: `S1, S2 and S4`.
-pub(super) fn node_names<'a>(ids: impl IntoIterator<Item = &'a NodeId>) -> String {
+#[must_use]
+pub fn node_names<'a>(ids: impl IntoIterator<Item = &'a NodeId>) -> String {
     names(ids.into_iter().map(|id| Endpoint::Node(*id)))
 }
 
@@ -375,6 +378,14 @@ pub(crate) fn describe_script_note(kind: u32, body: &[u8]) -> Option<String> {
 
 fn describe_transfer(is_sent: bool, peer: NodeId, message: &str) -> String {
     if is_sent { format!("sends S{peer} {message}") } else { format!("receives {message} from S{peer}") }
+}
+
+/// A text with a capital first letter.
+#[must_use]
+pub fn upper(text: &str) -> String {
+    let mut letters = text.chars();
+    let Some(first) = letters.next() else { return String::new() };
+    format!("{}{}", first.to_ascii_uppercase(), letters.as_str())
 }
 
 #[cfg(test)]

@@ -129,7 +129,8 @@ pub fn refusal(who: NodeId, peer: NodeId, refusal: &Refusal) -> String {
 }
 
 /// Why `node` does not vote for `candidate`, as a caption of the film: what happened, and the reason behind it.
-pub(super) fn caption(node: NodeId, candidate: NodeId, refusal: &Refusal) -> Option<(String, &'static str)> {
+#[must_use]
+pub fn caption(node: NodeId, candidate: NodeId, refusal: &Refusal) -> Option<(String, &'static str)> {
     Some(match *refusal {
         Refusal::VoteTaken { term, by } if by == candidate => {
             (format!("It already voted in term {term}."), "Each node votes once in a term (paper, 5.2).")

@@ -19,7 +19,7 @@ mod partition;
 mod transit;
 
 pub(crate) use leadership::{CampaignReason, StepDown};
-pub(crate) use lifecycle::{Lifecycle, Stop};
-pub(crate) use logs::{CommitRule, EntryCopy, LastEntry, LogOrder};
+pub use lifecycle::{Lifecycle, Stop};
+pub use logs::{CommitRule, EntryCopy, LastEntry, LogOrder};
 pub(crate) use partition::Partition;
 pub(crate) use transit::{Transit, Transits};

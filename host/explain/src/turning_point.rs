@@ -1,7 +1,7 @@
 //! Recognises the *turning points* of a run: the events after which a node has another state or role.
 //!
 //! This file alone decides which events those are. Three descriptions of a run put them into their own words: the
-//! [story](crate::timeline), the [markers](crate::view::marker) on its time axis, and the [film](crate::view::film).
+//! [story](crate::timeline), the [markers](crate::view::marker) on its time axis, and the film.
 //!
 //! A turning point is a *cause*, an input such as a crash, or a *note*, in which a node reports a step of Raft. A
 //! *turn* is a node's whole reaction to one input.
@@ -16,71 +16,94 @@ use std::fmt::Display;
 
 /// A turning point of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum TurningPoint<'a> {
+pub enum TurningPoint<'a> {
     /// The node boots, for the first time or again.
     Boots {
+        /// Whether it has booted before.
         again: bool,
     },
     /// The node goes down.
     Stops(Stop),
+    /// The node pauses.
     Pauses,
+    /// The node continues after a pause.
     Resumes,
     /// Its program gets a signal.
     Signal(Signal),
     /// The node starts an attempt to lead this term.
     Asks {
+        /// The term.
         term: u64,
+        /// Whether it only asks for pre-votes.
         is_pre_vote: bool,
     },
     /// The node has won its pre-vote, and continues the same attempt as a candidate.
     Stands {
+        /// The term.
         term: u64,
     },
     /// The node is elected.
     Leads {
+        /// The term.
         term: u64,
     },
     /// The leader becomes a follower or a learner. `leader` is 0 if it knows none.
     StepsDown {
+        /// Its new role.
         role: Role,
+        /// The term.
         term: u64,
+        /// The leader that it knows.
         leader: NodeId,
     },
     /// A node that does not lead becomes a follower or a learner.
     Follows {
+        /// The term.
         term: u64,
+        /// The leader that it knows.
         leader: NodeId,
     },
     /// The node rejects a message of a peer, or its own leadership.
     Refuses {
+        /// The sender.
         peer: NodeId,
+        /// The reason.
         refusal: &'a Refusal,
     },
     /// The node deletes these entries from the end of its log.
     Drops {
+        /// The first index.
         first: u64,
+        /// The last index.
         last: u64,
     },
     /// The node installs the leader's snapshot, which ends with this entry.
     Installs {
+        /// The index of the entry.
         index: u64,
+        /// The term.
         term: u64,
     },
     /// The leader changes the members in this entry.
     Members {
+        /// The index of the entry.
         index: u64,
+        /// The new voters.
         voters: &'a [NodeId],
+        /// The old voters of a joint configuration.
         outgoing: &'a [NodeId],
+        /// The learners.
         learners: &'a [NodeId],
     },
 }
 
 impl TurningPoint<'_> {
     /// The point at which a node boots again.
-    pub(crate) const RESTARTS: Self = Self::Boots { again: true };
+    pub const RESTARTS: Self = Self::Boots { again: true };
 
     /// Returns its main clause. The story, the markers, the film and the accounts add only their details.
-    pub(crate) fn clause(&self, who: impl Display) -> String {
+    #[must_use]
+    pub fn clause(&self, who: impl Display) -> String {
         let words = match self {
             Self::Boots { again: false } => "starts",
             Self::Boots { again: true } => "restarts",

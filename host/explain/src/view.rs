@@ -21,7 +21,7 @@
 //! | tables for the time axis | the period of each fault ([`band`]), and the [`marker`]s |
 //! | texts about an event | its [`sentence`], and the rule behind it ([`why`]) |
 //! | other texts | the [`outlook`] of new writes, a [`diff`] of two states, short [`label`]s, a `tally` of voters |
-//! | drawings | a [`picture`] of the cluster, a space-time [`diagram`], and a [`film`] with captions |
+//! | drawings | a [`picture`] of the cluster, a space-time [`diagram`], and the [`narration`] for a film of programs |
 //!
 //! This example records two events, and asks for the state after each:
 //!
@@ -58,13 +58,13 @@ pub mod client;
 pub mod diagram;
 pub mod diff;
 pub mod entry;
-pub mod film;
 pub mod frame;
 pub mod label;
 pub mod machine;
 pub mod marker;
 pub mod message;
 pub mod milestone;
+pub mod narration;
 pub mod node;
 pub mod outlook;
 pub mod picture;
@@ -74,7 +74,7 @@ pub mod replication;
 mod seen;
 pub mod sentence;
 pub mod tables;
-pub(crate) mod tally;
+pub mod tally;
 pub mod why;
 
 pub use frame::View;

@@ -6,15 +6,15 @@
 use crate::admissions::built_in;
 use anyhow::{Context as _, Error, Result};
 use raftbox_event::trace::Keep;
-use raftbox_explain::film_clip::Reel;
 use raftbox_explain::view::Recording;
-use raftbox_explain::view::film::{Film, Speed};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_sim::engine::wasmtime::{Compiled, Options, Wasmtime};
 use raftbox_sim::engine::{Abort, Engine, Node};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
+use raftbox_teaching::film::{Film, Speed};
+use raftbox_teaching::film_clip::Reel;
 use std::rc::Rc;
 
 /// The scenario that the page opens with, under seed 1.

@@ -9,7 +9,7 @@
 //! a script   https://example.org/raft/workshop.html#LINK
 //! ```
 
-use raftbox_tools::workshop::WorkshopLink;
+use raftbox_teaching::workshop::WorkshopLink;
 use std::str::FromStr;
 
 /// The URL of the folder with the page. It ends with a slash.

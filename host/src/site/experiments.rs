@@ -12,7 +12,7 @@ use crate::environment::Environment;
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_sim::engine::wasmtime::Wasmtime;
 use raftbox_sim::world::turn::Turn;
-use raftbox_tools::experiment::{self, Experiment, Run};
+use raftbox_teaching::experiment::{self, Experiment, Run};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::rc::Rc;

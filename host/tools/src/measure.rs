@@ -43,7 +43,7 @@ pub use distribution::{Distribution, Point};
 pub use growth::LargestGroup;
 pub use meter::Meter;
 pub use quantity::Quantity;
-pub(crate) use quantity::decimal;
+pub use quantity::decimal;
 
 use raftbox_event::{Micros, NodeId};
 use raftbox_observe::census::Census;

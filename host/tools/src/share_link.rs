@@ -198,7 +198,8 @@ impl Written {
     }
 
     /// Returns the binary form of the link, with a scenario that refers to no built-in scenario or profile.
-    pub(crate) fn self_contained_bytes(&self) -> Vec<u8> {
+    #[must_use]
+    pub fn self_contained_bytes(&self) -> Vec<u8> {
         self.to_bytes(|_, quirks, scenario| pack_whole_scenario(quirks, scenario))
     }
 
@@ -247,7 +248,10 @@ impl Written {
     }
 
     /// Reads the binary form of a link.
-    pub(crate) fn from_bytes(bytes: &[u8]) -> Result<Self, Broken> {
+    ///
+    /// # Errors
+    /// If the link is not valid.
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, Broken> {
         Self::from_bytes_with(Library::CURRENT, bytes)
     }
 
@@ -317,7 +321,10 @@ impl LinkHead {
 }
 
 /// Returns the bytes for the characters of a link.
-pub(crate) fn decode_base64(text: &str) -> Result<Vec<u8>, Broken> {
+///
+/// # Errors
+/// If the text is empty, too long, or no base64.
+pub fn decode_base64(text: &str) -> Result<Vec<u8>, Broken> {
     if text.is_empty() {
         return Err(Broken::Empty);
     }

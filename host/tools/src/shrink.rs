@@ -205,7 +205,10 @@ pub fn shrink_on<E: Engine<Turn> + 'static>(
 /// Like [`shrink_until`], but tries only the allowed plans, and stops when its trials have processed `causes_max`
 /// *causes*: inputs of the simulation, such as a delivery or a timer. That limit needs neither a clock nor a second
 /// thread, so it also works in a browser.
-pub(crate) fn shrink_within<E: Engine<Turn>>(
+///
+/// # Errors
+/// If the plan violates no property, or an engine failed.
+pub fn shrink_within<E: Engine<Turn>>(
     engine: &Rc<E>,
     header: &Header,
     property: &str,

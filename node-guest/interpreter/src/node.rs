@@ -28,7 +28,7 @@ use std::ffi::CStr;
 /// full receive buffer drops messages.
 const BUFFER_BYTES: usize = 256 << 10;
 
-/// The kind of the note of an [`Action::Access`]. `host/tools/src/workshop/transcript.rs` reads it.
+/// The kind of the note of an [`Action::Access`]. `host/teaching/src/workshop/transcript.rs` reads it.
 const ACCESS_NOTE: u32 = OWN_KINDS | 0x7262_0003;
 /// Lets timers run during large steps. `host/observe/src/scripts.rs` reads it.
 const MAY_DEFER: &[u8] = b"may defer";

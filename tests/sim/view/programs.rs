@@ -26,13 +26,13 @@ use raftbox_event::{
 };
 use raftbox_explain::compat::account::Account;
 use raftbox_explain::view::diagram::{Line, Window};
-use raftbox_explain::view::film::line::Weight;
-use raftbox_explain::view::film::{Film, Speed};
 use raftbox_explain::view::message::Shape;
 use raftbox_explain::view::picture::Picture;
 use raftbox_explain::view::{Recording, diff};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::{Program, Scenario};
+use raftbox_teaching::film::line::Weight;
+use raftbox_teaching::film::{Film, Speed};
 
 /// The number of the machine C1. Client machines are numbered after all possible servers.
 const CLIENT: u32 = SERVERS_MAX + 1;

@@ -137,7 +137,7 @@ fn each_experiment_opens_with_labelled_curves_and_their_answer() {
         const isFlawed = (box) => box.left < plot.left || box.right > plot.right || boxes.some((other) => meet(box, other));
         return labels.filter((_, index) => isFlawed(boxes[index])).map((label) => label.textContent);";
     with_browser(|page| {
-        let (experiments, _) = raftbox_tools::experiment::catalog();
+        let (experiments, _) = raftbox_teaching::experiment::catalog();
         for width in [1440, 390] {
             resize(page, width);
             open(page, "");

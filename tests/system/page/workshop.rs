@@ -8,8 +8,8 @@
 use super::eyes::{axe, prefer, resize, with_axe};
 use super::site::serve;
 use super::stage::{Page, with_browser, with_page};
+use raftbox_teaching::workshop::{UNKNOWN_INTERPRETER, WorkshopLink, stages};
 use raftbox_test_support::command::complete_command;
-use raftbox_tools::workshop::{UNKNOWN_INTERPRETER, WorkshopLink, stages};
 use serde_json::{Value, json};
 use std::fs;
 

@@ -2,8 +2,8 @@
 
 use raftbox_explain::view::Recording;
 use raftbox_sim::simulation::Record;
-use raftbox_tools::challenge::Attempt;
-use raftbox_tools::challenge::clash::Clash;
+use raftbox_teaching::challenge::Attempt;
+use raftbox_teaching::challenge::clash::Clash;
 use raftbox_tools::run_file::RunFile;
 use serde_json::json;
 use wasm_bindgen::JsError;
@@ -11,7 +11,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 
 /// Returns the `verdict` on a run as JSON. If the run has reached the goal, `clash` has the evidence.
 ///
-/// `task` is the JSON of a [`raftbox_tools::challenge::Task`].
+/// `task` is the JSON of a [`raftbox_teaching::challenge::Task`].
 ///
 /// # Errors
 /// If the file is damaged, or its run belongs to another task.

@@ -17,7 +17,7 @@ use std::process::{Command, ExitStatus};
 /// The environment variable with the flag that the wrapper adds.
 const FLAG_VARIABLE: &str = "RAFTBOX_PROFILE_FLAG";
 /// The packages that are built with a profile.
-const PACKAGES: [&str; 9] = [
+const PACKAGES: [&str; 10] = [
     "raftbox-event",
     "raftbox-observe",
     "raftbox-check",
@@ -26,6 +26,7 @@ const PACKAGES: [&str; 9] = [
     "raftbox-sim",
     "raftbox-explain",
     "raftbox-tools",
+    "raftbox-teaching",
     "raftbox",
 ];
 /// Optimises across all crates, so that the calls between wasmtime and the host are inlined. That takes minutes.

@@ -19,10 +19,10 @@ use super::time::playback::{DetailSlider, SPEEDS};
 use super::{Logo, browser};
 use crate::page::list::keyed;
 use leptos::prelude::*;
-use raftbox_explain::view::film::Speed;
-use raftbox_explain::view::film::line::upper;
+use raftbox_explain::phrases::upper;
 use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::{Scenario, parted};
+use raftbox_teaching::film::Speed;
 use raftbox_tools::run_file::{PackedGuest, RunFile};
 
 /// The name, the seed and the description of the shown run's scenario.

@@ -5,7 +5,7 @@
 //! track [`Page::run`], and also [`Page::known_events`] if it follows the run's growth.
 //!
 //! There are two clocks. *Run time* is the simulated time. *Film time* is the time on the screen, and each frame adds
-//! the real time that has passed. The [film](raftbox_explain::view::film) of a run has its captions, and its *pace*,
+//! the real time that has passed. The [film](raftbox_teaching::film) of a run has its captions, and its *pace*,
 //! which slows down where much happens. `pace.film` converts run time to film time, and `pace.run` converts back.
 //! This file has the methods that move both clocks.
 //!
@@ -39,11 +39,11 @@ use beside::Beside;
 pub(crate) use goal::Goal;
 use leptos::prelude::*;
 use raftbox_event::{MessageName, Micros, NodeId};
-use raftbox_explain::film_clip::TRAIL;
-use raftbox_explain::view::film::line::FilmLine;
-use raftbox_explain::view::film::{Film, Speed};
 use raftbox_explain::view::marker::Kind;
 use raftbox_explain::view::picture::Picture;
+use raftbox_teaching::film::line::FilmLine;
+use raftbox_teaching::film::{Film, Speed};
+use raftbox_teaching::film_clip::TRAIL;
 use request::Request;
 use session::RunSpec;
 use std::sync::Arc;

@@ -9,7 +9,7 @@ use raftbox_event::printable;
 use raftbox_event::units::Span;
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_scenario::{Faults, Scenario};
-use raftbox_tools::experiment::{self, Control, FILE};
+use raftbox_teaching::experiment::{self, Control, FILE};
 use raftbox_tools::run_file::RunFile;
 use raftbox_tools::settings;
 use raftbox_tools::share_link::{self, ShareLink};

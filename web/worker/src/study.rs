@@ -5,7 +5,7 @@
 
 use crate::settings::prepare;
 use raftbox_scenario::Scenario;
-use raftbox_tools::experiment::{self, FILE, Run};
+use raftbox_teaching::experiment::{self, FILE, Run};
 use raftbox_tools::measure::plot::{self, Layout};
 use raftbox_tools::measure::{Distribution, Measurement, Quantity, Series, answer, cutoff, export};
 use serde_json::{Value, json};

@@ -11,7 +11,7 @@ pub mod script;
 use raftbox_check::Breach;
 use raftbox_explain::failure::{FailureAccount, PICTURE_WIDTH};
 use raftbox_sim::gate::script::BYTES_MAX;
-use raftbox_tools::workshop;
+use raftbox_teaching::workshop;
 use serde_json::json;
 use wasm_bindgen::JsError;
 use wasm_bindgen::prelude::wasm_bindgen;

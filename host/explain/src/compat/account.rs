@@ -8,7 +8,7 @@ use crate::evidence::Evidence;
 use crate::judged_run::{JudgedRun, Printed};
 use crate::timeline::Entry;
 use crate::view::Recording;
-use crate::view::film::narration::Narration;
+use crate::view::narration::Narration;
 use raftbox_check::{Contradiction, Ruling, Verdict};
 use raftbox_event::{Event, Micros};
 use raftbox_scenario::plan::Plan;

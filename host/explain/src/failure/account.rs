@@ -280,7 +280,7 @@ impl FailureAccount {
     }
 
     /// Returns the steps of its picture.
-    pub(crate) fn steps(&self) -> impl Iterator<Item = &Line> {
+    pub fn steps(&self) -> impl Iterator<Item = &Line> {
         self.chain.iter().chain(&self.ending)
     }
 

@@ -7,16 +7,21 @@ use raftbox_event::{Cause, Decision, Effect, Event};
 
 /// A change of whether a node runs.
 #[derive(Clone, Copy)]
-pub(crate) enum Lifecycle {
+pub enum Lifecycle {
+    /// It starts.
     Boot,
+    /// It goes down.
     Stop(Stop),
+    /// It does nothing, and keeps its memory.
     Pause,
+    /// It continues after a pause.
     Resume,
 }
 
 /// The way in which a node goes down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Stop {
+pub enum Stop {
+    /// It crashes between two turns.
     Crash,
     /// It crashes in the middle of its reaction to an input.
     CrashInTurn,
@@ -28,7 +33,8 @@ pub(crate) enum Stop {
 
 impl Lifecycle {
     /// Returns the change that an event makes to [its node](Event::node).
-    pub(crate) fn find(event: &Event<'_>) -> Option<Self> {
+    #[must_use]
+    pub fn find(event: &Event<'_>) -> Option<Self> {
         Some(match event {
             Event::Cause(Cause::Boot { .. }) => Self::Boot,
             Event::Cause(Cause::Crash { .. }) => Self::Stop(Stop::Crash),

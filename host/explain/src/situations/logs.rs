@@ -6,21 +6,24 @@ use std::cmp::Ordering;
 
 /// The last entry of a log. Both numbers are 0 in an empty log.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct LastEntry {
-    pub(crate) index: u64,
-    pub(crate) term: u64,
+pub struct LastEntry {
+    /// Its index.
+    pub index: u64,
+    /// Its term.
+    pub term: u64,
 }
 
 impl LastEntry {
     /// Converts the pair that notes and messages have.
-    pub(crate) fn from_pair((index, term): (u64, u64)) -> Self {
+    #[must_use]
+    pub fn from_pair((index, term): (u64, u64)) -> Self {
         Self { index, term }
     }
 }
 
 /// A candidate's log, compared with that of a voter (paper, 5.4.1).
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum LogOrder {
+pub enum LogOrder {
     /// It ends in a later term.
     Newer,
     /// It ends in an earlier term.
@@ -30,7 +33,9 @@ pub(crate) enum LogOrder {
 }
 
 impl LogOrder {
-    pub(crate) fn compare(candidate: LastEntry, voter: LastEntry) -> Self {
+    /// Compares two logs by their last entries.
+    #[must_use]
+    pub fn compare(candidate: LastEntry, voter: LastEntry) -> Self {
         match candidate.term.cmp(&voter.term) {
             Ordering::Greater => Self::Newer,
             Ordering::Less => Self::Older,
@@ -39,22 +44,27 @@ impl LogOrder {
     }
 
     /// Whether the candidate's log is less up to date, so that the voter must deny its vote.
-    pub(crate) fn is_behind(self) -> bool {
+    #[must_use]
+    pub fn is_behind(self) -> bool {
         matches!(self, Self::Older | Self::SameTerm(Ordering::Less))
     }
 }
 
 /// A server's copy of an entry.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum EntryCopy {
+pub enum EntryCopy {
+    /// It is durable.
     OnDisk,
+    /// It is in the log, but not durable yet.
     InMemory,
     /// The log is too short, or has an entry of another term at that index.
     Absent,
 }
 
 impl EntryCopy {
-    pub(crate) fn find(server: &Node, index: u64, term: u64) -> Self {
+    /// Looks for the entry with this index and term on a server.
+    #[must_use]
+    pub fn find(server: &Node, index: u64, term: u64) -> Self {
         if server.log.term(index) != term {
             Self::Absent
         } else if index <= server.durable {
@@ -67,16 +77,19 @@ impl EntryCopy {
 
 /// The result of the leader's rule for commits (paper, 5.4.2), for one entry.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum CommitRule {
+pub enum CommitRule {
     /// A majority has the entry, and it is of the leader's term.
     Allows,
     /// A majority has the entry, but it is of an earlier term. It is committed only together with a later entry.
     EarlierTerm,
+    /// Too few servers have the entry.
     NoMajority,
 }
 
 impl CommitRule {
-    pub(crate) fn apply(leader: &Node, index: u64, is_on_majority: bool) -> Self {
+    /// Applies the rule to the entry at this index of the leader's log.
+    #[must_use]
+    pub fn apply(leader: &Node, index: u64, is_on_majority: bool) -> Self {
         if !is_on_majority {
             Self::NoMajority
         } else if leader.log.term(index) == leader.term {

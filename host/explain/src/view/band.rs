@@ -70,14 +70,16 @@ impl Bands {
     }
 
     /// Whether a node is down after an event, and its disk was erased since it went down.
-    pub(crate) fn is_wiped(&self, node: NodeId, event: u64) -> bool {
+    #[must_use]
+    pub fn is_wiped(&self, node: NodeId, event: u64) -> bool {
         let wipe = self.wipes.iter().rfind(|(wiped, whose)| *whose == node && *wiped <= event);
         let Some((wiped, _)) = wipe else { return false };
         self.at(event).any(|band| band.fault == Fault::Down(node) && band.from.event < *wiped)
     }
 
     /// The nodes on each side of a split of this run. Other faults have no sides.
-    pub(super) fn sides(&self, fault: &Fault) -> &[Vec<NodeId>] {
+    #[must_use]
+    pub fn sides(&self, fault: &Fault) -> &[Vec<NodeId>] {
         self.sides.get(fault).map_or(&[], Vec::as_slice)
     }
 

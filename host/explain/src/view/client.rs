@@ -99,7 +99,8 @@ impl Operation {
     }
 
     /// The node that got its first request; 0 for an operation that a program has printed.
-    pub(super) fn first_node(&self) -> NodeId {
+    #[must_use]
+    pub fn first_node(&self) -> NodeId {
         self.attempts.first().map_or(0, |attempt| attempt.to)
     }
 
@@ -132,12 +133,12 @@ impl Operations {
     }
 
     /// The operations of all clients, one client after the other.
-    pub(super) fn all(&self) -> impl Iterator<Item = &Operation> {
+    pub fn all(&self) -> impl Iterator<Item = &Operation> {
         self.clients.values().flatten()
     }
 
     /// For each client, the operations that it has started up to an event.
-    pub(super) fn started(&self, event: u64) -> impl Iterator<Item = &[Operation]> {
+    pub fn started(&self, event: u64) -> impl Iterator<Item = &[Operation]> {
         self.clients.values().map(move |operations| up_to(operations, event))
     }
 

@@ -145,7 +145,8 @@ impl Entries {
     }
 
     /// Like `label`, but returns `None` if the entry or its command is unknown.
-    pub(crate) fn known_label(&self, index: u64, term: u64) -> Option<String> {
+    #[must_use]
+    pub fn known_label(&self, index: u64, term: u64) -> Option<String> {
         let entry = self.get(index, term)?;
         Some(match entry.kind {
             EntryKind::Noop => NOOP.into(),
@@ -166,18 +167,21 @@ impl Entries {
     }
 
     /// The command of a client's operation.
-    pub(crate) fn command(&self, client: ClientId, number: u64) -> Option<client::Operation<'_>> {
+    #[must_use]
+    pub fn command(&self, client: ClientId, number: u64) -> Option<client::Operation<'_>> {
         Some(client::Request::decode(&self.request_of(client, number)?.body)?.operation)
     }
 
     /// Whether a client's operation writes a value.
-    pub(super) fn is_write(&self, operation: &Operation) -> bool {
+    #[must_use]
+    pub fn is_write(&self, operation: &Operation) -> bool {
         use client::Operation::{Append, Increment, Put};
         matches!(self.command(operation.client, operation.number), Some(Put(..) | Append(..) | Increment(..)))
     }
 
     /// The index and the entry that a leader has last appended for a client's operation.
-    pub(super) fn entry_of(&self, operation: &Operation) -> Option<(u64, &Entry)> {
+    #[must_use]
+    pub fn entry_of(&self, operation: &Operation) -> Option<(u64, &Entry)> {
         let (index, term) = self.request_of(operation.client, operation.number)?.entry?;
         Some((index, self.get(index, term)?))
     }
@@ -204,7 +208,8 @@ impl Entries {
     }
 
     /// Whether the nodes have applied another command at the index of this entry.
-    pub(super) fn is_replaced(&self, index: u64, term: u64) -> bool {
+    #[must_use]
+    pub fn is_replaced(&self, index: u64, term: u64) -> bool {
         let applied = usize::try_from(index).ok().and_then(|index| self.applied.get(index.checked_sub(1)?));
         applied.zip(self.get(index, term)).is_some_and(|(applied, entry)| applied.command != entry.hash)
     }

@@ -72,12 +72,14 @@ impl View {
     }
 
     /// The number of the event; 0 before the first.
-    pub(crate) fn last_event(&self) -> u64 {
+    #[must_use]
+    pub fn last_event(&self) -> u64 {
         self.after.map_or(0, |moment| moment.event)
     }
 
     /// The number of events that have led to this state.
-    pub(crate) fn event_count(&self) -> u64 {
+    #[must_use]
+    pub fn event_count(&self) -> u64 {
         self.after.map_or(0, |moment| moment.event.saturating_add(1))
     }
 
@@ -109,7 +111,8 @@ impl View {
     }
 
     /// The term of that leader; 0 if nobody leads.
-    pub(super) fn leading_term(&self) -> u64 {
+    #[must_use]
+    pub fn leading_term(&self) -> u64 {
         self.leader().and_then(|leader| self.node(leader)).map_or(0, |leader| leader.noted.term)
     }
 
@@ -141,12 +144,14 @@ impl View {
     }
 
     /// The [newest configuration](Self::newest_members), as sets that can count a majority.
-    pub(super) fn members(&self) -> members::Members {
+    #[must_use]
+    pub fn members(&self) -> members::Members {
         self.as_sets(self.newest_members())
     }
 
     /// The configuration of a node, in the same form.
-    pub(super) fn members_of(&self, node: NodeId) -> members::Members {
+    #[must_use]
+    pub fn members_of(&self, node: NodeId) -> members::Members {
         self.as_sets(self.node(node).and_then(|node| node.members.as_ref()))
     }
 

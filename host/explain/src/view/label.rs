@@ -35,13 +35,15 @@ pub fn label(operation: &Operation<'_>) -> String {
 }
 
 /// Whether an operation writes a short word, as the users of the page do.
-pub(crate) fn writes_word(operation: &Operation<'_>) -> bool {
+#[must_use]
+pub fn writes_word(operation: &Operation<'_>) -> bool {
     let Operation::Put(_, value) = operation else { return false };
     (1..=WORD_LETTERS_MAX).contains(&value.len()) && value.iter().all(u8::is_ascii_alphabetic)
 }
 
 /// The key that the label of an operation shows; empty if it shows none.
-pub(super) fn key(operation: &Operation<'_>) -> String {
+#[must_use]
+pub fn key(operation: &Operation<'_>) -> String {
     match operation {
         Operation::Append(_, value) if starts_with_letter(value) => String::new(),
         Operation::Get(key)

@@ -93,11 +93,16 @@ pub enum Shape {
 
 /// The kind in a guest's description, with the cases that a [`Shape`] does not distinguish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum GuestKind {
+pub enum GuestKind {
+    /// The shape says all.
     Plain(Shape),
+    /// A leader's snapshot.
     Snapshot,
+    /// The reply to a snapshot.
     SnapshotReply,
+    /// A request for the index at which a read is safe.
     ReadIndex,
+    /// The reply with that index.
     ReadIndexReply,
     /// The description has only the size.
     Undescribed,
@@ -146,13 +151,15 @@ impl Message {
     }
 
     /// The index and the term in a field.
-    pub(crate) fn position(&self, name: &str) -> Option<(u64, u64)> {
+    #[must_use]
+    pub fn position(&self, name: &str) -> Option<(u64, u64)> {
         let (index, term) = self.field(name)?.split_once('@')?;
         index.parse().ok().zip(term.parse().ok())
     }
 
     /// The end of the range in a field.
-    pub(crate) fn range_end(&self, name: &str) -> Option<u64> {
+    #[must_use]
+    pub fn range_end(&self, name: &str) -> Option<u64> {
         self.field(name)?.split_once("..")?.1.parse().ok()
     }
 
@@ -192,7 +199,8 @@ impl Message {
     }
 
     /// The kind of a message between guests.
-    pub(crate) fn guest_kind(&self) -> GuestKind {
+    #[must_use]
+    pub fn guest_kind(&self) -> GuestKind {
         match self.kind() {
             "pre-vote" => GuestKind::Plain(Shape::PreVote),
             "pre-vote-reply" => GuestKind::Plain(Shape::PreVoteReply),
@@ -225,7 +233,8 @@ impl Message {
     }
 
     /// The event at which its first copy arrives.
-    pub(super) fn arrival(&self) -> Option<EventRef> {
+    #[must_use]
+    pub fn arrival(&self) -> Option<EventRef> {
         self.fates.iter().find(|fate| matches!(fate.what, What::Arrives { .. })).map(|fate| fate.moment)
     }
 
@@ -322,7 +331,8 @@ impl Messages {
     }
 
     /// The sender's own report of a message, its *note*, if the message asks for a vote or answers that.
-    pub(crate) fn ballot(&self, message: &Message) -> Option<Rpc> {
+    #[must_use]
+    pub fn ballot(&self, message: &Message) -> Option<Rpc> {
         self.vote_notes.get(&message.sent.event).copied()
     }
 

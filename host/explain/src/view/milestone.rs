@@ -156,7 +156,7 @@ impl Milestones {
     }
 
     /// The elections that were won: the milestone of each, and the start of the winner's campaign.
-    pub(super) fn elections(&self) -> impl Iterator<Item = (&Milestone, Micros)> {
+    pub fn elections(&self) -> impl Iterator<Item = (&Milestone, Micros)> {
         self.all.iter().filter_map(|milestone| match milestone.what {
             What::Leads { since, .. } => Some((milestone, since)),
             _ => None,
@@ -167,7 +167,8 @@ impl Milestones {
     /// a node reaches when it asks for votes or wins.
     ///
     /// An append has a tally only if its leader is cut off from the majority.
-    pub(super) fn tally(&self, event: u64) -> Option<Tally> {
+    #[must_use]
+    pub fn tally(&self, event: u64) -> Option<Tally> {
         let index = self.tallies.binary_search_by_key(&event, |(event, _)| *event).ok()?;
         let (_, tally) = self.tallies[index];
         Some(tally)

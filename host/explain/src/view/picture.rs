@@ -80,7 +80,8 @@ impl Picture {
 }
 
 /// Returns the sides of the network, if the cut links split all nodes into groups that cannot reach each other.
-pub(crate) fn sides(view: &View) -> Option<Vec<Vec<NodeId>>> {
+#[must_use]
+pub fn sides(view: &View) -> Option<Vec<Vec<NodeId>>> {
     let shown = Vec::from_iter(view.shown().map(|(id, _)| id));
     let mut sides: Vec<Vec<NodeId>> = Vec::new();
     for group in view.cuts.groups()? {

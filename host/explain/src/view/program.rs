@@ -117,12 +117,14 @@ impl Programs {
     }
 
     /// Whether the entries in the servers' Raft logs are known.
-    pub(crate) fn has_entries(&self) -> bool {
+    #[must_use]
+    pub fn has_entries(&self) -> bool {
         self.has_entries
     }
 
     /// The server that a server has voted for in its term, at an event.
-    pub(crate) fn vote(&self, node: NodeId, event: u64) -> Option<NodeId> {
+    #[must_use]
+    pub fn vote(&self, node: NodeId, event: u64) -> Option<NodeId> {
         self.report(node, event)?.server.vote
     }
 

@@ -15,7 +15,7 @@
 use super::causality::Cone;
 use super::client::Outcome;
 use super::diagram::{Diagram, Window};
-use super::film::narration::Narration;
+use super::narration::Narration;
 use super::sentence::Scene;
 use super::why::{self, Why};
 use super::{EventRef, Seen, Tables, View, lane, note};
@@ -244,7 +244,9 @@ impl Recording {
         &self.story
     }
 
-    pub(crate) fn narration(&self) -> &Narration {
+    /// The captions of a cluster of programs.
+    #[must_use]
+    pub fn narration(&self) -> &Narration {
         &self.narration
     }
 
@@ -341,7 +343,7 @@ impl Recording {
     }
 
     /// Calls `then` with an event of this recording, in the form that observers take.
-    pub(crate) fn seen<T>(&self, moment: EventRef, event: &Event<'_>, then: impl FnOnce(&Seen<'_>) -> T) -> T {
+    pub fn seen<T>(&self, moment: EventRef, event: &Event<'_>, then: impl FnOnce(&Seen<'_>) -> T) -> T {
         let note = note(event);
         let observed = Observed { index: moment.event, at: moment.at, event, note: note.as_ref() };
         then(&Seen { observed, moot: self.tables.moot(moment.event) })

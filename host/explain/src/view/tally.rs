@@ -9,46 +9,56 @@ use raftbox_observe::members::{Members, NodeSet};
 
 /// Some voters of a configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Tally {
-    pub(crate) members: Members,
+pub struct Tally {
+    /// The configuration.
+    pub members: Members,
     /// The voters that are counted, such as those that are up.
-    pub(crate) nodes: NodeSet,
+    pub nodes: NodeSet,
 }
 
 impl Tally {
     /// The voters that meet a condition.
-    pub(super) fn new(members: Members, counts: &dyn Fn(NodeId) -> bool) -> Self {
+    #[must_use]
+    pub fn new(members: Members, counts: &dyn Fn(NodeId) -> bool) -> Self {
         Self { members, nodes: members.voting().filter(counts) }
     }
 
     /// The voters of the cluster that are up.
-    pub(super) fn up(view: &View) -> Self {
+    #[must_use]
+    pub fn up(view: &View) -> Self {
         Self::new(view.members(), &|node| view.is_up(node))
     }
 
     /// The voters of a node's own configuration that it reaches, itself included.
-    pub(crate) fn reached(node: NodeId, view: &View) -> Self {
+    #[must_use]
+    pub fn reached(node: NodeId, view: &View) -> Self {
         let is_cut = |from, to| view.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to));
         let answers =
             |other| view.is_up(other) && !view.is_paused(other) && !is_cut(node, other) && !is_cut(other, node);
         Self::new(view.members_of(node), &|other| other == node || answers(other))
     }
 
-    pub(crate) fn is_quorum(self) -> bool {
+    /// Whether the counted voters are a majority, on each side.
+    #[must_use]
+    pub fn is_quorum(self) -> bool {
         self.members.is_quorum(self.nodes)
     }
 
-    pub(crate) fn is_joint(self) -> bool {
+    /// Whether the configuration has old and new voters.
+    #[must_use]
+    pub fn is_joint(self) -> bool {
         !self.members.outgoing.is_empty()
     }
 
     /// The count: `2 of 3`, or `1 of 3 old and 3 of 5 new`.
-    pub(crate) fn count(self) -> String {
+    #[must_use]
+    pub fn count(self) -> String {
         self.describe_sides(&|side| self.count_on_side(side))
     }
 
     /// The count in a figure: `2 of 3 votes`, or `1 of 3 old, 3 of 5 new`.
-    pub(crate) fn words(self, noun: &str) -> String {
+    #[must_use]
+    pub fn words(self, noun: &str) -> String {
         let new = self.count_on_side(self.members.voters);
         if self.is_joint() {
             format!("{} old, {new} new", self.count_on_side(self.members.outgoing))
@@ -62,7 +72,8 @@ impl Tally {
     }
 
     /// The size of a majority: `2`, or `2 old and 3 new`.
-    pub(super) fn needed(self) -> String {
+    #[must_use]
+    pub fn needed(self) -> String {
         self.describe_sides(&|side| {
             // Tries each size, so that `is_quorum` stays the only definition of a majority.
             let alone = Members { voters: NodeSet::first(side.len()), ..Members::default() };

@@ -11,7 +11,7 @@ use super::values::parse_quantity;
 use crate::site::address::SiteAddress;
 use clap::ValueHint;
 use raftbox_event::units::Span;
-use raftbox_tools::workshop::{self, BREAK_IT, Stage, stages};
+use raftbox_teaching::workshop::{self, BREAK_IT, Stage, stages};
 use std::path::PathBuf;
 
 const EXAMPLES: &str = "\

@@ -1,7 +1,7 @@
 //! `workshop`: checks scripts against the stages of the workshop, for a teacher or for one student.
 //!
 //! A *script* is a Raft in JavaScript. A *stage* is a task with a list of runs. raftbox's web page judges them with the
-//! same code, `raftbox_tools::workshop`, so both give the same verdicts.
+//! same code, `raftbox_teaching::workshop`, so both give the same verdicts.
 //!
 //! `grading` runs the stages of one script.
 

@@ -22,7 +22,7 @@ use crate::environment::Environment;
 use crate::tool::Tool;
 use crate::{Error, Summary};
 use raftbox_event::printable;
-use raftbox_tools::challenge::{self, Attempt};
+use raftbox_teaching::challenge::{self, Attempt};
 use raftbox_tools::search::Conclusion;
 use std::io::{self, Write};
 

@@ -18,7 +18,7 @@ use raftbox_scenario::expectation::{Expectation, Expectations};
 use raftbox_scenario::judgement;
 use raftbox_scenario::plan::Plan;
 use raftbox_sim::scheduler::script::Remark;
-use raftbox_tools::challenge;
+use raftbox_teaching::challenge;
 use raftbox_tools::hunt::causes::{Cause, Tested};
 use raftbox_tools::hunt::coverage;
 use raftbox_tools::hunt::tally::Counts;

@@ -10,10 +10,10 @@ use crate::checked_lesson::Checked;
 use crate::environment::{Environment, quoted};
 use crate::paths::is_scenario_file;
 use raftbox_event::printable;
-use raftbox_explain::figure::Figure;
-use raftbox_explain::lesson::Shown;
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::teaching::{About, LESSONS, Lesson, OPTIONS_MAX};
+use raftbox_teaching::figure::Figure;
+use raftbox_teaching::lesson::Shown;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead, Write};
 

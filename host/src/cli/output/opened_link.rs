@@ -3,7 +3,7 @@
 use super::paint::{BAD, DOUBT, FAINT, GOOD, format_thousands};
 use crate::Error;
 use crate::cli::results::opened_link::OpenedLink;
-use raftbox_tools::workshop::UNKNOWN_INTERPRETER;
+use raftbox_teaching::workshop::UNKNOWN_INTERPRETER;
 use std::io::Write;
 
 pub(crate) fn print(opened_link: &OpenedLink, out: &mut dyn Write) -> Result<(), Error> {

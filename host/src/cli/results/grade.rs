@@ -2,8 +2,8 @@
 //!
 //! A *script* is a student's Raft in JavaScript. A *stage* is one task of the workshop, with a list of runs.
 
+use raftbox_teaching::workshop::Finding;
 use raftbox_tools::search::Conclusion;
-use raftbox_tools::workshop::Finding;
 use serde::Serialize;
 
 /// The result of a script.

@@ -5,8 +5,8 @@
 //! student's *moves*, such as a crash of a node.
 
 use raftbox_event::printable;
-use raftbox_tools::challenge::submissions::Submission;
-use raftbox_tools::challenge::{Outcome, Verdict};
+use raftbox_teaching::challenge::submissions::Submission;
+use raftbox_teaching::challenge::{Outcome, Verdict};
 use serde::Serialize;
 
 /// The result of a link.

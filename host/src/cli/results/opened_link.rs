@@ -4,8 +4,8 @@
 //! *cursor* is the event at which the page opens.
 
 use raftbox_event::EventNumber;
+use raftbox_teaching::workshop::{Finding, Verdict};
 use raftbox_tools::search::Conclusion;
-use raftbox_tools::workshop::{Finding, Verdict};
 use serde::Serialize;
 
 /// The workshop's verdict on the run of a link. A *stage*, one task of the workshop, has more rules than Raft's

@@ -18,9 +18,9 @@ use raftbox_event::EventNumber;
 use raftbox_event::trace::Digest;
 use raftbox_scenario::compat::kept_releases;
 use raftbox_scenario::plan::{Header, Plan};
+use raftbox_teaching::workshop::WorkshopLink;
 use raftbox_tools::error::wrong;
 use raftbox_tools::share_link::{Broken, RECORDED, Written};
-use raftbox_tools::workshop::WorkshopLink;
 use std::io::Write;
 
 /// The origin of a run.

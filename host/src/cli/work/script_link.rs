@@ -13,9 +13,9 @@ use raftbox_scenario::Scenario;
 use raftbox_scenario::compat::kept_releases;
 use raftbox_scenario::plan::{Header, sha256};
 use raftbox_sim::engine::wasmtime::Wasmtime;
+use raftbox_teaching::workshop::{self, WorkshopLink};
 use raftbox_tools::error::wrong;
 use raftbox_tools::share_link::{Broken, Written};
-use raftbox_tools::workshop::{self, WorkshopLink};
 use std::rc::Rc;
 
 /// A workshop link with an interpreter for it.

@@ -183,7 +183,8 @@ pub(super) fn third_digit_unit(value: u64) -> u64 {
 }
 
 /// Writes a value in a unit that is a power of ten, without zeros at its end.
-pub(crate) fn decimal(value: u64, unit: u64) -> String {
+#[must_use]
+pub fn decimal(value: u64, unit: u64) -> String {
     let width = unit.ilog10() as usize;
     let text = format!("{}.{:0width$}", value / unit, value % unit);
     text.trim_end_matches('0').trim_end_matches('.').to_owned()

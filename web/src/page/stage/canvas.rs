@@ -7,9 +7,9 @@
 use super::{Circle, Geometry, on_gesture};
 use crate::page::state::{Selected, page};
 use leptos::prelude::*;
-use raftbox_explain::view::film::followed_write::FollowedWrite;
-use raftbox_explain::view::film::pace::Pace;
 use raftbox_explain::view::picture::Picture;
+use raftbox_teaching::film::followed_write::FollowedWrite;
+use raftbox_teaching::film::pace::Pace;
 use std::sync::Arc;
 use wasm_bindgen::prelude::{Closure, wasm_bindgen};
 

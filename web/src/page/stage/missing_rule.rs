@@ -10,8 +10,8 @@ use crate::page::inspector;
 use crate::page::state::session::Session;
 use crate::page::state::{Page, library, page, rule, session};
 use leptos::prelude::*;
-use raftbox_explain::view::film::followed_write::FollowedWrite;
-use raftbox_explain::view::film::lost_write::LostWrite;
+use raftbox_teaching::film::followed_write::FollowedWrite;
+use raftbox_teaching::film::lost_write::LostWrite;
 
 /// Whether the run is paused, and is the only one on the stage.
 fn is_paused_alone(page: Page) -> bool {

@@ -4,9 +4,9 @@
 
 use crate::page::state::session::Session;
 use leptos::prelude::*;
-use raftbox_explain::figure::Figure;
-use raftbox_explain::view::film::followed_write::FollowedWrite;
 use raftbox_explain::view::picture::Picture;
+use raftbox_teaching::figure::Figure;
+use raftbox_teaching::film::followed_write::FollowedWrite;
 use std::sync::Arc;
 use wasm_bindgen::prelude::wasm_bindgen;
 

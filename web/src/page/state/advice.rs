@@ -5,11 +5,11 @@
 use super::DEFAULT_SCENARIO;
 use super::session::{self, Session};
 use raftbox_event::{Endpoint, NodeId};
-use raftbox_explain::view::film::line::{FilmLine, Weight};
 use raftbox_explain::view::{EventRef, Recording, View};
 use raftbox_observe::nodes::State;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Step, When};
+use raftbox_teaching::film::line::{FilmLine, Weight};
 
 /// The next action to try.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -6,8 +6,8 @@
 use super::LOOKAHEAD;
 use super::session::Session;
 use raftbox_event::Micros;
-use raftbox_explain::view::film::{Film, Speed};
 use raftbox_explain::view::marker::Kind;
+use raftbox_teaching::film::{Film, Speed};
 
 /// A run must be simulated this far beyond its goal, because playback slows down ahead of important events.
 const MARGIN: Micros = 1_500_000;

@@ -12,9 +12,9 @@
 use crate::page::state::{page, session};
 use leptos::prelude::*;
 use raftbox_explain::timeline::seconds;
-use raftbox_explain::view::film::line::{FilmLine, Weight};
 use raftbox_explain::view::outlook::Outlook;
 use raftbox_explain::view::why::Why;
+use raftbox_teaching::film::line::{FilmLine, Weight};
 
 /// The outlook, the caption, and the dialog "Why?".
 #[component]

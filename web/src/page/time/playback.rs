@@ -10,7 +10,7 @@ use leptos::prelude::*;
 use raftbox_event::Micros;
 use raftbox_explain::timeline::seconds;
 use raftbox_explain::view::band::{Band, Fault};
-use raftbox_explain::view::film::{Film, Speed};
+use raftbox_teaching::film::{Film, Speed};
 
 /// The fixed speeds: the real microseconds that one simulated millisecond takes, and the resulting factor.
 pub(crate) const SPEEDS: [(Micros, &str); 9] = [

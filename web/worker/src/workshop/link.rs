@@ -7,9 +7,9 @@
 use crate::plan_file;
 use raftbox_scenario::plan::{Header, sha256};
 use raftbox_sim::gate::script;
+use raftbox_teaching::workshop::{InterpreterChoice, UNKNOWN_INTERPRETER, WorkshopLink};
 use raftbox_tools::run_file::RunFile;
 use raftbox_tools::share_link::{ShareLink, Written};
-use raftbox_tools::workshop::{InterpreterChoice, UNKNOWN_INTERPRETER, WorkshopLink};
 use serde_json::json;
 use wasm_bindgen::JsError;
 use wasm_bindgen::prelude::wasm_bindgen;

@@ -55,7 +55,8 @@ impl Fault {
     }
 
     /// The remark beside a node in a figure, if this is a fault of its disk or its clock.
-    pub(crate) fn row_note(&self, id: NodeId) -> Option<&'static str> {
+    #[must_use]
+    pub fn row_note(&self, id: NodeId) -> Option<&'static str> {
         match *self {
             Self::Stalled(node) if node == id => Some("disk hangs"),
             Self::Lies(node) if node == id => Some("disk lies"),

@@ -1,7 +1,7 @@
 //! `lesson --check`: checks which of the students' links solve their challenge.
 //!
 //! A link has a student's moves, but no result that could be trusted. So each one runs again here, and
-//! `raftbox_tools::challenge` judges that run, as it does in the page.
+//! `raftbox_teaching::challenge` judges that run, as it does in the page.
 //!
 //! The *page* is raftbox's web application. A *challenge* is a task in the page, and a *move* is an action of the
 //! student there, such as a crash of a node. A *plan* is a scenario with its seed and those moves.
@@ -19,8 +19,8 @@ use raftbox_event::trace::Keep;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::teaching::challenge::CHALLENGES;
 use raftbox_sim::simulation::Simulation;
-use raftbox_tools::challenge::Attempt;
-use raftbox_tools::challenge::submissions::{self, Submission, Target};
+use raftbox_teaching::challenge::Attempt;
+use raftbox_teaching::challenge::submissions::{self, Submission, Target};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::share_link::Written;

@@ -1,0 +1,155 @@
+//! Writes a film's lines about repairs: a follower gets the entries that it missed while it was away, or that were
+//! lost.
+//!
+//! A film is the replay of a run in the browser, and a line is a candidate for one of its captions. No node reports a
+//! repair. So this file looks for the append that brings the entries, and for the answer that confirms them:
+//!
+//! ```text
+//! S3 restarts; the cluster has committed up to 9
+//! the next append to S3 has prevLogIndex 6          S3 has missed 3 entries; the slow motion begins
+//! S3's reply with match index 9 arrives             the slow motion ends
+//! ```
+
+use super::writer::{Writer, screen_time};
+use crate::film::line::{FilmLine, Weight, spell_number};
+use raftbox_event::sorted::SharedSort as _;
+use raftbox_event::{Endpoint, Micros, NodeId};
+use raftbox_explain::view::band::Fault;
+use raftbox_explain::view::message::{Message, Shape, What};
+use raftbox_explain::view::{EventRef, Recording};
+
+/// A repair that takes longer is not shown as one.
+const DURATION_MAX: Micros = 2_000_000;
+/// The number of repairs that a film shows.
+const SHOWN_MAX: usize = 4;
+/// If a run loses more appends with entries than this, losses are routine, and the film shows no repair for them.
+const LOSSES_MAX: usize = 3;
+
+/// The repair of a log.
+pub(super) struct Repair {
+    /// The event that brings the entries.
+    pub(super) moment: EventRef,
+    node: NodeId,
+    /// The number of entries that the node missed.
+    missed: u64,
+    /// Whether the network lost them. Otherwise the node was away.
+    was_lost: bool,
+    /// The time at which the leader sends the entries.
+    from: Micros,
+    /// The time at which the node's confirmation reaches the leader.
+    until: Micros,
+}
+
+/// The first repairs of a run, in order.
+pub(super) fn repairs(recording: &Recording) -> Vec<Repair> {
+    let mut repairs = Vec::new();
+
+    // Each band is the period of a fault. After a split, any node may be behind.
+    for band in recording.tables().bands.all() {
+        let Some(ended) = band.until else { continue };
+        let repair = |node| after_absence(recording, node, ended);
+        match band.fault {
+            Fault::Down(node) | Fault::Paused(node) => repairs.extend(repair(node)),
+            Fault::Split(_) => repairs.extend(recording.start().nodes().filter_map(|(node, _)| repair(node))),
+            _ => {}
+        }
+    }
+
+    let messages = recording.tables().messages.all().iter();
+    let lost: Vec<&Message> = messages.filter(|message| is_lost_append(message)).take(LOSSES_MAX + 1).collect();
+    if lost.len() <= LOSSES_MAX {
+        repairs.extend(lost.into_iter().filter_map(|message| after_loss(recording, message)));
+    }
+
+    // One message may repair several losses.
+    repairs.shared_sort_by_key(|repair| (repair.moment.event, repair.node));
+    repairs.dedup_by(|next, kept| {
+        let is_same = next.moment.event == kept.moment.event && next.node == kept.node;
+        if is_same && next.was_lost && kept.was_lost {
+            kept.missed += next.missed;
+        }
+        is_same
+    });
+    repairs.truncate(SHOWN_MAX);
+    repairs
+}
+
+fn is_lost_append(message: &Message) -> bool {
+    // The shape is slow to read, so it comes last.
+    message.fates.first().is_some_and(|fate| fate.what == What::Lost) && matches!(message.shape(), Shape::Append(1..))
+}
+
+/// The repair of a node that came back at `since`; `None` if it missed no committed entry.
+fn after_absence(recording: &Recording, node: NodeId, since: EventRef) -> Option<Repair> {
+    let commits = recording.tables().entries.commits();
+    let committed = commits[..commits.partition_point(|commit| commit.moment.event < since.event)].last()?.index;
+    let (append, prev_index) = appends_to(recording, node, since.at).next()?;
+    if committed <= prev_index {
+        return None;
+    }
+
+    let moment = append.arrival()?;
+    let until = confirmed_at(recording, append, committed)?;
+    Some(Repair { moment, node, missed: committed - prev_index, was_lost: false, from: append.sent.at, until })
+}
+
+/// The repair that brings the entries of a lost append.
+fn after_loss(recording: &Recording, lost: &Message) -> Option<Repair> {
+    let (Endpoint::Node(node), Shape::Append(missed)) = (lost.name.to, lost.shape()) else { return None };
+    let lost_prev_index = lost.number("prev")?;
+    let (append, _) =
+        appends_to(recording, node, lost.sent.at + 1).find(|(_, prev_index)| *prev_index <= lost_prev_index)?;
+
+    let moment = append.arrival()?;
+    let until = confirmed_at(recording, append, lost_prev_index + missed)?;
+    Some(Repair { moment, node, missed, was_lost: true, from: append.sent.at, until })
+}
+
+/// The next appends that bring entries to a node, each with its `prevLogIndex`.
+fn appends_to(recording: &Recording, node: NodeId, since: Micros) -> impl Iterator<Item = (&Message, u64)> {
+    let sent = recording.tables().messages.sent_between(since, since + DURATION_MAX).iter();
+    let arrived = sent.filter(move |message| message.name.to == Endpoint::Node(node) && message.arrival().is_some());
+    let appends = arrived.filter(|message| matches!(message.shape(), Shape::Append(_)));
+    appends.filter_map(|append| Some((append, append.number("prev")?)))
+}
+
+/// The time at which the leader learns that the receiver of an append has the log up to `last`. If it never does, this
+/// is the arrival of the append.
+fn confirmed_at(recording: &Recording, append: &Message, last: u64) -> Option<Micros> {
+    let arrived = append.arrival()?.at;
+    for answer in recording.tables().messages.sent_between(arrived, arrived + DURATION_MAX) {
+        if answer.name.from == append.name.to
+            && answer.name.to == append.name.from
+            && answer.number("match").is_some_and(|match_index| match_index >= last)
+            && let Some(arrival) = answer.arrival()
+        {
+            return Some(arrival.at);
+        }
+    }
+    Some(arrived)
+}
+
+impl Writer<'_> {
+    /// Slows the film down for a repair, and returns its line.
+    pub(super) fn repair(&mut self, repair: &Repair) -> FilmLine {
+        let Repair { node, missed, was_lost, from, until, .. } = *repair;
+        self.slow_down(from, until.max(from + 1), screen_time::REPAIR);
+        if !was_lost {
+            // The leader may have written more since, so a number would differ from the one at the node.
+            let text = format!("S{node} gets the entries that it missed.");
+            let because =
+                "The leader finds the last entry that both logs have, and sends all that follow (paper, 5.3).";
+            return FilmLine::new(Weight::Must, text, "", because);
+        }
+
+        let entries = match missed {
+            1 => "the entry".to_owned(),
+            2..10 => format!("the {} entries", spell_number(usize::try_from(missed).unwrap_or_default())),
+            _ => format!("the {missed} entries"),
+        };
+        let more = if missed == 1 { "The leader sent it again." } else { "The leader sent them again." };
+        let because =
+            "A leader repeats what a server has not confirmed. So the network may lose any message (paper, 5.3).";
+        FilmLine::new(Weight::Must, format!("S{node} gets {entries} after all."), more, because)
+    }
+}

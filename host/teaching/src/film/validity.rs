@@ -1,0 +1,196 @@
+//! Decides whether a caption of a film, the replay of a run in the browser, is still true.
+//!
+//! A caption stays while people read it, and the run goes on meanwhile. "S2 hears no leader" becomes false when S2 is
+//! elected. So the [`kind`](FilmLine::kind) of a caption's line and its event name a fact, and the line is shown only
+//! while that fact holds. A line has two sentences, `text` and `more`, and the second can end before the first.
+//!
+//! The facts come from the tables of the [`Recording`]. `bands` has each fault with its period. `beats` has the
+//! *milestones*, such as elections. A [`Tally`] counts voters, for example those that are up.
+
+use super::followed_write::FollowedWrite;
+use super::line::{FilmLine, Weight, kind};
+use raftbox_abi::note::Role;
+use raftbox_event::{Micros, NodeId};
+use raftbox_explain::turning_point::TurningPoint;
+use raftbox_explain::view::band::{Band, Fault};
+use raftbox_explain::view::client::Operation;
+use raftbox_explain::view::milestone::What;
+use raftbox_explain::view::tally::Tally;
+use raftbox_explain::view::{Recording, View};
+
+/// Which of the two sentences of a line are true. If `text` is false, the whole line is hidden.
+struct Valid {
+    text: bool,
+    more: bool,
+}
+
+impl Valid {
+    const BOTH: Self = Self { text: true, more: true };
+}
+
+/// The role of a node that is up.
+fn role(view: &View, node: NodeId) -> Option<Role> {
+    view.node(node).filter(|node| node.noted.state.is_up())?.noted.role
+}
+
+fn is_campaigning(view: &View, node: NodeId) -> bool {
+    matches!(role(view, node), Some(Role::Candidate | Role::PreCandidate))
+}
+
+/// The part of a run from the event of a line to the state that is shown.
+struct Interval<'a> {
+    recording: &'a Recording,
+    view: &'a View,
+    /// The event of the line.
+    since: u64,
+    /// The event of the state.
+    now: u64,
+}
+
+impl Interval<'_> {
+    fn contains(&self, event: u64) -> bool {
+        (self.since + 1..=self.now).contains(&event)
+    }
+
+    fn bands(&self) -> impl Iterator<Item = &Band> {
+        self.recording.tables().bands.all()
+    }
+
+    /// The spans in which a node or a link does not work at all.
+    fn outages(&self) -> impl Iterator<Item = &Band> {
+        self.bands()
+            .filter(|band| matches!(band.fault, Fault::Down(_) | Fault::Paused(_) | Fault::Split(_) | Fault::Cut(_)))
+    }
+
+    /// Whether the attempt of the line is the last one of its operation, and has no outcome yet.
+    fn is_retrying(&self) -> bool {
+        let waits_for_it = |operation: &Operation| {
+            operation.outcome(self.now).is_none()
+                && operation.attempts(self.now).last().is_some_and(|last| last.asked.event == self.since)
+        };
+        let operations_by_client = self.recording.tables().operations.started(self.now);
+        operations_by_client.filter_map(<[_]>::last).any(waits_for_it)
+    }
+
+    /// Whether the node that appended a write still leads, reaches no majority, and has not committed it.
+    fn is_stuck(&self, write: &FollowedWrite) -> bool {
+        let Some(entry) = self.recording.tables().entries.get(write.index, write.term) else { return false };
+        let (node, _) = entry.first;
+        role(self.view, node) == Some(Role::Leader)
+            && self.view.node(node).is_some_and(|node| node.noted.commit < write.index)
+            && !Tally::reached(node, self.view).is_quorum()
+    }
+
+    /// Whether the voters that the line counts, if any, are still the same.
+    fn has_same_tally(&self, now: Tally) -> bool {
+        self.recording.tables().beats.tally(self.since).is_none_or(|then| then == now)
+    }
+
+    /// Whether a node has been elected since the line.
+    fn has_election(&self) -> bool {
+        let milestones = self.recording.tables().beats.all();
+        let later = milestones[milestones.partition_point(|milestone| milestone.moment.event <= self.since)..].iter();
+        later
+            .take_while(|milestone| milestone.moment.event <= self.now)
+            .any(|milestone| matches!(milestone.what, What::Leads { .. }))
+    }
+
+    /// Whether a node or a link has failed or come back since the line. Changes at the time of the line belong to its
+    /// own fault.
+    fn has_other_faults(&self, line_time: Micros) -> bool {
+        self.outages()
+            .flat_map(|band| band.until.into_iter().chain([band.from]))
+            .any(|change| change.at > line_time && self.contains(change.event))
+    }
+
+    fn judge_milestone(&self) -> Valid {
+        let Some(milestone) = self.recording.tables().beats.of(self.since) else {
+            return Valid::BOTH;
+        };
+        let view = self.view;
+        let node = milestone.node;
+        match milestone.what {
+            What::Asks { .. } => Valid {
+                text: is_campaigning(view, node),
+                more: !self.has_election() && self.has_same_tally(Tally::reached(node, view)),
+            },
+            What::Denies { candidate, .. } => {
+                Valid { text: is_campaigning(view, candidate) && view.is_up(node), more: !self.has_election() }
+            }
+            What::Leads { rival, .. } => {
+                // The second sentence says that the old leader, the rival, does not know yet.
+                let is_unaware = |rival| role(view, rival) == Some(Role::Leader);
+                Valid { text: view.leader() == Some(node), more: rival.is_none_or(is_unaware) }
+            }
+            What::StepsDown(_) => Valid { text: role(view, node).is_some_and(|role| role != Role::Leader), more: true },
+            What::Drops { .. } | What::Installs { .. } => Valid { text: view.is_up(node), more: true },
+            What::Members { .. } => Valid { text: view.leader() == Some(node), more: true },
+        }
+    }
+
+    /// Whether there has been no election and no other fault since the line.
+    fn is_quiet(&self, line: &FilmLine) -> bool {
+        !self.has_election() && !self.has_other_faults(line.moment.at)
+    }
+
+    /// The line about the start of a fault is true while that fault lasts.
+    fn judge_fault(&self, line: &FilmLine) -> Valid {
+        let lasts =
+            |band: &Band| band.from.event == self.since && band.until.is_none_or(|until| until.event > self.now);
+        Valid { text: self.bands().any(lasts), more: self.is_quiet(line) && self.has_same_tally(Tally::up(self.view)) }
+    }
+
+    /// The line about the end of a fault is true until the same node, or the network, fails again.
+    fn judge_fault_end(&self, line: &FilmLine) -> Valid {
+        let ended = self.bands().find(|band| band.until.is_some_and(|until| until.event == self.since));
+        let node = ended.and_then(|band| band.fault.node());
+        let fails_again = |band: &Band| band.fault.node() == node && self.contains(band.from.event);
+
+        let says_that_it_leads = line.kind == kind::LEADS_ON;
+        let leads = node.is_some_and(|node| role(self.view, node) == Some(Role::Leader));
+        Valid { text: !self.outages().any(fails_again), more: self.is_quiet(line) && (leads || !says_that_it_leads) }
+    }
+
+    fn judge(&self, line: &FilmLine) -> Valid {
+        match line.kind {
+            kind::START => Valid { text: !self.has_election(), more: true },
+            kind::MILESTONE | kind::ASKS_AGAIN => self.judge_milestone(),
+            kind::FAULT | kind::DISK | kind::CLOCK | kind::LATE => self.judge_fault(line),
+            kind::FAULT_ENDS | kind::LEADS_ON => self.judge_fault_end(line),
+            kind::RETRY => Valid { text: self.is_retrying(), more: true },
+            kind::STUCK => Valid { text: line.subject.as_ref().is_some_and(|write| self.is_stuck(write)), more: true },
+            kind::LEADER => Valid { text: true, more: !self.has_election() && self.view.leader().is_some() },
+            _ => Valid::BOTH,
+        }
+    }
+}
+
+/// Returns the part of a line that is true in a state of the run.
+pub(super) fn true_part(line: &FilmLine, recording: &Recording, view: &View) -> Option<FilmLine> {
+    let since = line.moment.event;
+    let now = view.last_event();
+    if since > now {
+        return None;
+    }
+    let valid = Interval { recording, view, since, now }.judge(line);
+    if !valid.text {
+        return None;
+    }
+    let mut line = line.clone();
+    if !valid.more {
+        line.more.clear();
+    }
+    Some(line)
+}
+
+/// Returns a line about the state itself, for the time in which no other one is true.
+pub(super) fn describe_state(recording: &Recording, view: &View) -> FilmLine {
+    let text = if recording.tables().programs.is_some() {
+        String::new()
+    } else if let Some(leader) = view.leader() {
+        TurningPoint::Leads { term: view.leading_term() }.clause(format_args!("S{leader}")) + "."
+    } else {
+        "Nobody leads.".into()
+    };
+    FilmLine { moment: view.after.unwrap_or_default(), ..FilmLine::new(Weight::May, text, "", "") }
+}
