@@ -131,8 +131,8 @@ impl Reader<'_> {
             // `i64.const`.
             0x42 => found = u64::try_from(self.0.read_var_i64().ok()?).ok().map(Instruction::Address),
             // The constants of floats.
-            0x43 => _ = self.0.read_f32().ok()?,
-            0x44 => _ = self.0.read_f64().ok()?,
+            0x43 => _ = self.0.read_bytes(4).ok()?,
+            0x44 => _ = self.0.read_bytes(8).ok()?,
             0xfc => match self.byte()? {
                 // Saturating conversions.
                 0..=7 => {}
