@@ -12,7 +12,6 @@ use raftbox_event::draw::{Concern, Draw};
 use raftbox_explain::view::Recording;
 use raftbox_explain::view::entry::NOOP;
 use raftbox_explain::view::message::Shape;
-use raftbox_explain::view::milestone::What;
 use raftbox_explain::view::picture::{Member, Node, Picture};
 use raftbox_observe::nodes::State;
 use raftbox_teaching::film::line::{FilmLine as Told, Weight};
@@ -38,10 +37,8 @@ fn said(recording: &Recording) -> Vec<String> {
 /// Returns the screen time of each election, from the winner's first request for votes until it leads. The film shows
 /// the election timeout before that, for another 1.7 seconds.
 fn elections(recording: &Recording, film: &Film) -> Vec<Micros> {
-    let took = recording.tables().beats.all().iter().filter_map(|beat| match beat.what {
-        What::Leads { since, .. } => Some(film.pace.film(beat.moment.at) - film.pace.film(since)),
-        _ => None,
-    });
+    let won = recording.tables().incidents.elections();
+    let took = won.map(|(won, since)| film.pace.film(won.moment.at) - film.pace.film(since));
     took.collect()
 }
 

@@ -17,7 +17,7 @@
 //! | `log` | `log S1 from=3 to=9` | entries of a node |
 //! | `sentences` | `sentences 5` | the descriptions of the event and of those after it |
 //! | `why` | `why`, `why 3` | explains the event, or the commit of an entry |
-//! | `ticks` | `ticks election` | the timeline's markers of one kind |
+//! | `markers` | `markers election` | each `election`, `fault`, `commit` or `violation` |
 //! | `cone` | `cone` | the causal past and future of the event |
 //! | `diff` | `diff` | what the event changed; `time=2s`: what changed since then |
 //! | `diagram` | `diagram from=1s to=2s most=5` | what a diagram of that window shows |
@@ -36,7 +36,6 @@ use raftbox_event::units::Span;
 use raftbox_explain::view::Recording;
 use raftbox_explain::view::diagram::Window;
 use raftbox_explain::view::diff::diff;
-use raftbox_explain::view::marker::Kind;
 use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan, sha256};
@@ -86,7 +85,7 @@ impl goldenscript::Runner for Runner {
                 Ok(String::new())
             }
             "at" | "on" | "back" => self.move_cursor(command),
-            "show" | "log" | "sentences" | "why" | "ticks" | "cone" | "diff" | "diagram" | "story" => {
+            "show" | "log" | "sentences" | "why" | "markers" | "cone" | "diff" | "diagram" | "story" => {
                 self.print(command)
             }
             _ if name.starts_with(['S', 'C']) || ["link", "tick", "message"].contains(&name) => {
@@ -203,11 +202,7 @@ impl Runner {
                 };
                 show::why(why.as_ref())
             }
-            "ticks" => {
-                let word = arguments.next_pos().ok_or("of which kind?")?;
-                let kind = Kind::ALL.into_iter().find(|kind| kind.word() == word).ok_or("there is no such kind")?;
-                show::ticks(recording, event, kind)
-            }
+            "markers" => show::markers(recording, event, arguments.next_pos().ok_or("of which kind?")?)?,
             "cone" => show::cone(recording, event)?,
             "diff" => {
                 let before = match arguments.take_key("time") {

@@ -30,7 +30,7 @@ mod words;
 pub(crate) use turns::Turns;
 
 use crate::account_line::Line;
-use crate::incident::{Category, Incident};
+use crate::evidence::{Category, DescribedIncident};
 use crate::phrases::Describe;
 use clue_tracer::ClueTracer;
 use raftbox_check::duties::{Duty, MissedDuty};
@@ -66,7 +66,7 @@ impl CausalTurns {
         turns: &Turns<'_>,
         breach: &Breach,
         missed_duty: Option<MissedDuty>,
-        incidents: &[Incident],
+        incidents: &[DescribedIncident],
         describe: Describe<'_>,
     ) -> Self {
         let mut tracer = ClueTracer::new(turns, breach);
@@ -148,7 +148,7 @@ impl ClueTracer<'_> {
     }
 
     /// Describes each turn that the rules have found.
-    fn into_lines(self, incidents: &[Incident], describe: Describe<'_>) -> CausalTurns {
+    fn into_lines(self, incidents: &[DescribedIncident], describe: Describe<'_>) -> CausalTurns {
         let turns = self.turns;
         let mut result = CausalTurns::default();
         for traced in &self.traced_turns {
@@ -174,7 +174,11 @@ impl ClueTracer<'_> {
 
 /// Returns the last faults of a node's disk since its previous start, and its stop. `boot_index` is the index of a
 /// turn.
-fn faults_before_boot(turns: &Turns<'_>, boot_index: usize, incidents: &[Incident]) -> impl Iterator<Item = Line> {
+fn faults_before_boot(
+    turns: &Turns<'_>,
+    boot_index: usize,
+    incidents: &[DescribedIncident],
+) -> impl Iterator<Item = Line> {
     let boot = turns.all[boot_index];
     let node = boot.node;
     let previous_start = match turns.last_boot(node, boot_index) {
@@ -189,5 +193,5 @@ fn faults_before_boot(turns: &Turns<'_>, boot_index: usize, incidents: &[Inciden
         .filter(move |incident| incident.node == node && events.contains(&incident.event_number()));
     let stop = latest_first.clone().find(|incident| incident.category == Category::Stop);
     let disk_faults = latest_first.filter(|incident| incident.category == Category::Disk).take(DISK_FAULTS_MAX);
-    disk_faults.chain(stop).map(Incident::line)
+    disk_faults.chain(stop).map(DescribedIncident::line)
 }

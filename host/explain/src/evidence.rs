@@ -19,11 +19,13 @@
 //! | `traffic` | the messages and turns of programs |
 //! | `exchange` | the messages of one operation |
 //! | `disk_writes` | the writes of programs, and their syncs |
+//! | `described_incident` | a sentence of the story that an account can quote |
 //! | `faults` | the faults that are in force at an event |
 //! | `progress` | the indexes that programs have committed and applied |
 //! | `timed` | an operation with its events |
 //! | `operations` | sentences about operations: who answered, and after what |
 
+mod described_incident;
 mod disk_writes;
 mod exchange;
 mod faults;
@@ -34,13 +36,13 @@ mod timed;
 mod traffic;
 
 pub use crate::phrases::Describe;
+pub(crate) use described_incident::{Category, DescribedIncident};
 pub(crate) use disk_writes::{DiskWrites, Write};
 pub(crate) use timed::TimedOperation;
 pub(crate) use traffic::{Traffic, within};
 
 use crate::account_line::Line;
 use crate::causal_turns::{CausalTurns, Turns};
-use crate::incident::Incident;
 use crate::timeline::{Timeline, Topic};
 use crate::view;
 use faults::LastingFaults;
@@ -135,7 +137,7 @@ pub struct Evidence {
     pub(crate) random_levers: Vec<FaultKind>,
 
     /// The faults and the changes of state, in order.
-    pub(crate) incidents: Vec<Incident>,
+    pub(crate) incidents: Vec<DescribedIncident>,
     pub(crate) faults: LastingFaults,
     pub(crate) output: Vec<Output>,
     /// The events that the clues of the failure name. The text is the fact that the program reported there, or empty.
@@ -303,7 +305,7 @@ impl Evidence {
         }
         evidence.guest_replies = guest_replies.received;
         // The timeline writes some sentences late, for example that about a restart.
-        evidence.incidents.sort_by_key(Incident::event_number);
+        evidence.incidents.sort_by_key(DescribedIncident::event_number);
 
         if let Some(history) = program_checks.as_ref().and_then(Programs::judge_history) {
             evidence.add_program_history(history);
@@ -325,14 +327,14 @@ impl Evidence {
     /// Passes an event to the timeline, and keeps the *incidents*: its sentences about faults and changes of state.
     fn record_incidents(&mut self, observed: &Observed<'_>, timeline: &mut Timeline) {
         timeline.observe(observed);
-        self.faults.observe(observed, timeline);
+        self.faults.observe(observed, timeline.incidents());
 
-        for incident in timeline.take_sentences().into_iter().filter_map(Incident::of) {
+        for incident in timeline.take_sentences().into_iter().filter_map(DescribedIncident::of) {
             // A killed program has an exit code too, but it has not ended by itself.
             if incident.topic == Topic::Exits && self.faults.is_killed(incident.node) {
                 continue;
             }
-            self.faults.observe_incident(&incident);
+            self.faults.observe_stop(&incident);
             self.incidents.push(incident);
         }
     }

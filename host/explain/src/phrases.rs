@@ -172,6 +172,12 @@ pub(crate) fn becomes(role: Role, term: u64) -> String {
     }
 }
 
+/// Returns the main clause about a new leader, such as `S2 leads term 3`. With the term 0, it names no term.
+#[must_use]
+pub fn leads(node: NodeId, term: u64) -> String {
+    format!("{} {}", Endpoint::of_node(node), becomes(Role::Leader, term))
+}
+
 pub(crate) fn appends(index: u64, term: u64) -> String {
     format!("appends {index}@{term}")
 }

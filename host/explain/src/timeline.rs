@@ -10,14 +10,16 @@
 //! how either works. It reads the [notes](raftbox_abi::note) in which guests report their steps, and the output of
 //! programs.
 //!
-//! This file passes each event to one observer for each subject. They all add their sentences to one list. A sentence
-//! that combines events is added late, so the list is not always in the order of the events.
+//! This file passes each event, with its [incidents](crate::incident) and its [decision](crate::decision), to one
+//! observer for each subject. They all add their sentences to one list. A sentence that combines events is added late,
+//! so the list is not always in the order of the events.
 //!
 //! | file | concept |
 //! |---|---|
 //! | `sentence` | a sentence with its topic and its machine, and the sentences so far |
 //! | `elections` | vote requests, new leaders, leaders that step down, entries that a leader overwrites |
-//! | `faults` | crashes and what they leave on the disk, pauses, clocks, partitions |
+//! | `faults` | crashes and what they leave on the disk, pauses, clocks |
+//! | `links` | cut links and partitions |
 //! | `disks` | disks that do not answer |
 //! | `late_packets` | packets of programs that a fault has held or delayed |
 //! | `clients` | acknowledged operations, and clients that wait |
@@ -34,6 +36,7 @@ mod elections;
 mod faults;
 mod late_packets;
 mod levers;
+mod links;
 mod log_lines;
 mod members;
 mod outline;
@@ -41,12 +44,12 @@ mod programs;
 mod sentence;
 mod violations;
 
+use crate::decision::Decision;
+use crate::incident::{Detector, Incident};
 use crate::marks::Tone;
 use crate::phrases::node_range;
-use crate::turning_point;
 pub use clients::Tally;
 use clients::{Clients, highest_commit};
-use disks::Disks;
 use elections::Elections;
 pub use elections::dropped;
 use faults::Faults;
@@ -74,9 +77,11 @@ pub struct Timeline {
     nodes: Nodes,
     /// The members of the cluster, as each guest has last reported them.
     known_members: Map<NodeId, NodeSet>,
+    detector: Detector,
+    /// The incidents that the last event has completed.
+    incidents: Vec<Incident>,
     elections: Elections,
     faults: Faults,
-    disks: Disks,
     late_packets: LatePackets,
     clients: Clients,
     log_lines: LogLines,
@@ -97,9 +102,10 @@ impl Timeline {
         Self {
             nodes: Nodes::new(scenario.nodes),
             known_members: Map::default(),
+            detector: Detector::new(&scenario.disk),
+            incidents: Vec::new(),
             elections: Elections::default(),
             faults: Faults::new(scenario),
-            disks: Disks::new(&scenario.disk),
             late_packets: LatePackets::new(scenario),
             clients: Clients::new(scenario),
             log_lines: LogLines::default(),
@@ -118,14 +124,16 @@ impl Timeline {
             Event::Cause(cause) => Some(cause),
             Event::Effect(_) => None,
         };
+        self.incidents = self.detector.observe(observed, false, &|node| self.nodes.get(node));
 
         // First add the sentences that are due before this event: about faults that were collected for one sentence,
         // about the clients' progress, and about disks that have stalled meanwhile.
         if cause.is_some() {
             self.faults.flush(cause, observed.at, &mut self.story);
         }
+        links::describe(&self.incidents, &mut self.story);
         self.clients.advance(observed.at, &self.nodes, &mut self.story);
-        self.disks.advance(observed.at, &mut self.story);
+        disks::describe_stalls(&self.incidents, &mut self.story);
 
         self.story.event = observed.number();
         self.story.at = observed.at;
@@ -168,23 +176,20 @@ impl Timeline {
         self.programs.observe(observed.event, &mut self.story);
         levers::observe(observed.event, &mut self.story);
 
-        // A turning point is a major change of one node, such as a crash or a won election.
-        let turning_point = turning_point::of(observed, |node| self.nodes.get(node));
-        self.elections.observe(observed, &self.nodes, &mut self.story);
-        if let Some((node, point)) = &turning_point {
-            self.elections.add_turning_point(*node, point, &self.nodes, &mut self.story);
-            self.faults.add_turning_point(*node, point, &self.nodes, &mut self.story);
+        self.elections.observe(observed, &self.incidents, &self.nodes, &mut self.story);
+        if let Some(decision) = Decision::find(observed, &self.detector) {
+            self.elections.add_decision(&decision, &self.nodes, &mut self.story);
         }
 
         // For a cause, update the files after `faults.observe`, which must still find the file of a sync that fails.
-        self.faults.observe(observed, &self.nodes, &mut self.story);
+        self.faults.observe(observed, &self.incidents, &self.nodes, &mut self.story);
         if is_cause {
             self.faults.follow_files(observed, &mut self.story);
         }
 
         // The observer of the members also edits the sentences that those above have just added.
         self.members.observe(observed, &mut self.story, first_new_sentence);
-        self.disks.observe(observed, &mut self.story);
+        disks::describe_answers(&self.incidents, &mut self.story);
         self.late_packets.observe(observed, &self.nodes, &mut self.story);
         self.clients.observe(observed, &mut self.story);
     }
@@ -203,6 +208,7 @@ impl Timeline {
     /// Adds the last sentences at the end of the run.
     pub fn finish(&mut self) {
         self.faults.flush(None, self.story.at, &mut self.story);
+        links::describe(self.detector.finish().as_slice(), &mut self.story);
         self.clients.finish();
         if let Some(refusals) = self.elections.describe_refusal_totals() {
             self.story.add('·', Tone::Faint, refusals);
@@ -265,9 +271,9 @@ impl Timeline {
         std::mem::take(&mut self.story.sentences)
     }
 
-    /// Whether the disk of a node stalls now.
-    pub(crate) fn is_stalled(&self, node: NodeId) -> bool {
-        self.disks.is_stalled(node)
+    /// Returns the incidents that the last event has completed.
+    pub(crate) fn incidents(&self) -> &[Incident] {
+        &self.incidents
     }
 
     /// Returns the current state of the nodes.

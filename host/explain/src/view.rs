@@ -17,10 +17,10 @@
 //! | the run | [`recording`], and `seen` for the event that the observers get |
 //! | the state after one event | [`frame`], with each [`node`] and its state [`machine`] or its [`program`] |
 //! | [`tables`] of the traffic | each [`message`], the [`causality`] between events, each operation of a [`client`] |
-//! | tables of Raft | each log [`entry`], [`milestone`]s such as elections, the [`replication`] to each follower |
-//! | tables for the time axis | the period of each fault ([`band`]), and the [`marker`]s |
+//! | tables of Raft | each log [`entry`], and the [`replication`] to each follower |
+//! | the [incidents](crate::incident) on the time axis | the period of each fault ([`band`]), and the [`marker`]s |
 //! | texts about an event | its [`sentence`], and the rule behind it ([`why`]) |
-//! | other texts | the [`outlook`] of new writes, a [`diff`] of two states, short [`label`]s, a `tally` of voters |
+//! | other texts | the [`outlook`] of new writes, a [`diff`] of two states, short [`label`]s, a [`tally`] of voters |
 //! | drawings | a [`picture`] of the cluster, a space-time [`diagram`], and the [`narration`] for a film of programs |
 //!
 //! This example records two events, and asks for the state after each:
@@ -63,7 +63,6 @@ pub mod label;
 pub mod machine;
 pub mod marker;
 pub mod message;
-pub mod milestone;
 pub mod narration;
 pub mod node;
 pub mod outlook;

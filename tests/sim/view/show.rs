@@ -5,11 +5,12 @@ use raftbox_event::{Endpoint, Micros, NodeId};
 use raftbox_explain::event_lines::seconds;
 use raftbox_explain::view::diagram::Diagram;
 use raftbox_explain::view::diff::Row;
+use raftbox_explain::view::entry::Commit;
 use raftbox_explain::view::marker::Kind;
 use raftbox_explain::view::node::{Node, Vote};
 use raftbox_explain::view::replication::Progress;
 use raftbox_explain::view::why::Why;
-use raftbox_explain::view::{Recording, View, lane};
+use raftbox_explain::view::{EventRef, Recording, View, lane};
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
@@ -170,15 +171,39 @@ pub(crate) fn why(why: Option<&Why>) -> String {
     format!("{headline}\n{rows}  rule: {} ({})\n", rule.text, rule.section)
 }
 
-/// Formats the timeline's markers of one kind, and names the two nearest to an event.
-pub(crate) fn ticks(recording: &Recording, event: u64, kind: Kind) -> String {
-    let ticks = &recording.tables().ticks;
-    let text = ticks.of(kind).iter().map(|tick| format!("{} {}\n", time(tick.moment.at), tick.text));
-    let mut text: String = text.collect();
-    for (word, tick) in [("previous", ticks.previous(kind, event)), ("next", ticks.next(kind, event))] {
-        writeln!(text, "{word}: {}", tick.map_or("none", |tick| &tick.text)).unwrap();
+/// Formats the notable events of one kind. Of those to which the page jumps, it names the two nearest to an event.
+pub(crate) fn markers(recording: &Recording, event: u64, kind: &str) -> Result<String, String> {
+    let tables = recording.tables();
+    let line = |at, text: String| format!("{} {text}\n", time(at));
+    let kind = match kind {
+        "election" => Kind::Election,
+        "fault" => Kind::Fault,
+        "commit" => {
+            let describe = |commit: &Commit| format!("S{} commits the entries up to {}", commit.node, commit.index);
+            return Ok(tables
+                .entries
+                .commits()
+                .iter()
+                .map(|commit| line(commit.moment.at, describe(commit)))
+                .collect());
+        }
+        "violation" => {
+            let violations = tables.violations.iter();
+            return Ok(violations
+                .map(|breach| line(breach.at, format!("{} is violated: {breach}", breach.property)))
+                .collect());
+        }
+        _ => return Err(format!("{kind} is no kind of marker")),
+    };
+
+    let sentence = |marker: EventRef| recording.sentence(marker.event).expect("a marker is an event").text;
+    let mut text: String = kind.all(&tables.incidents).map(|marker| line(marker.at, sentence(marker))).collect();
+    let nearest =
+        [("previous", kind.previous(&tables.incidents, event)), ("next", kind.next(&tables.incidents, event))];
+    for (word, marker) in nearest {
+        writeln!(text, "{word}: {}", marker.map_or("none".to_owned(), sentence)).unwrap();
     }
-    text
+    Ok(text)
 }
 
 /// Formats the causal past and future of an event, in the sense of happens-before.

@@ -52,13 +52,14 @@ const PRESS: &str = "
 
 /// Whether a caption agrees with the commits that follow a number of events.
 fn agrees(said: &str, recording: &Recording, events: u64) -> bool {
-    let (now, ticks) = (recording.before(events).at(), &recording.tables().ticks);
-    let commit = ticks.of(Kind::Commit).iter().find(|tick| (now + WITHIN.1..now + WITHIN.0).contains(&tick.moment.at));
-    let election = ticks.next(Kind::Election, events - 1);
+    let (now, tables) = (recording.before(events).at(), recording.tables());
+    let commit =
+        tables.entries.commits().iter().find(|commit| (now + WITHIN.1..now + WITHIN.0).contains(&commit.moment.at));
+    let election = Kind::Election.next(&tables.incidents, events - 1);
     match said {
         "New writes can commit." => commit.is_some(),
         "New writes can't commit. The majority has no leader yet." => {
-            election.is_some_and(|election| commit.is_none_or(|commit| election.moment < commit.moment))
+            election.is_some_and(|election| commit.is_none_or(|commit| election < commit.moment))
         }
         _ if let Some(old) = said.strip_prefix("New writes can commit. But not on S") => {
             // The old leader must commit nothing, unless it has moved on to a later term.

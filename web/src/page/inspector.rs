@@ -11,7 +11,6 @@ use super::{PAGE, browser};
 use leptos::prelude::*;
 use raftbox_check::{Breach, Ruling};
 use raftbox_event::Micros;
-use raftbox_explain::view::marker::Kind;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 /// The subject of a [`container`] whose view needs no event or machine.
@@ -25,8 +24,8 @@ pub(crate) fn first_violation() -> Memo<Option<u64>> {
         page.known_events.track();
         page.is_complete.track();
         session::with(|session| {
-            let marker = session.recording().tables().ticks.of(Kind::Violation).first()?;
-            Some(marker.moment.event)
+            let violation = session.recording().tables().violations.first()?;
+            Some(violation.event.get())
         })?
     })
 }

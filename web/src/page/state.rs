@@ -334,13 +334,13 @@ impl Page {
         self.playing.set(false);
         let cursor = self.cursor.get_untracked();
         let found = session::with(|session| {
-            let markers = &session.recording().tables().ticks;
+            let incidents = &session.recording().tables().incidents;
             let last = cursor.saturating_sub(1);
             let marker = match direction {
-                Direction::Forward => markers.next(kind, last),
-                Direction::Backward => markers.previous(kind, last),
+                Direction::Forward => kind.next(incidents, last),
+                Direction::Backward => kind.previous(incidents, last),
             };
-            marker.map(|marker| marker.moment.event + 1)
+            marker.map(|marker| marker.event + 1)
         });
         if let Some(Some(events)) = found {
             self.seek(events);

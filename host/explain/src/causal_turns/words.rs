@@ -14,7 +14,7 @@
 use super::clue_tracer::TracedTurn;
 use super::turns::{Act, Action, Input, Turn, Turns};
 use crate::account_line::{ActionKind, Line};
-use crate::incident::{Category, Incident};
+use crate::evidence::{Category, DescribedIncident};
 use crate::phrases::{
     Describe, appends, becomes, commits, describe_members, describe_request, describe_rpc, installs, names, removes,
     reply, shortened, takes_snapshot, votes_for,
@@ -31,7 +31,7 @@ pub(super) fn turn_line(
     turns: &Turns<'_>,
     traced: &TracedTurn<'_>,
     shows_violation: bool,
-    incidents: &[Incident],
+    incidents: &[DescribedIncident],
     describe: Describe<'_>,
 ) -> Line {
     let Turn { node, began, input, wrote: last_write } = turns.all[traced.turn];

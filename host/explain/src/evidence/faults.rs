@@ -3,14 +3,13 @@
 //! The explanation of a failure lists those that were in force at that time, such as `disk stalls: S1 and S2`. It also
 //! quotes the *move* that was under way: a named sequence of faults, which steers a cluster into a hard situation.
 //!
-//! Most faults follow from single events. The [`Timeline`], which describes a run in sentences, also detects stalled
-//! disks, and reports stops as [`Incident`]s. A *lever* is raftbox's request to a server's Raft library, here to stall
-//! some [`Work`].
+//! Most faults begin and end with an [`Incident`]. A *lever* is raftbox's request to a server's Raft library, here to
+//! stall some [`Work`].
 
-use crate::incident::Incident;
+use super::DescribedIncident;
+use crate::incident::{Incident, IncidentKind, Lifecycle, Stop};
 use crate::phrases::{cut_links, node_names};
-use crate::situations::Stop;
-use crate::timeline::{Timeline, Topic};
+use crate::timeline::Topic;
 use raftbox_event::{Cause, DiskFault, Event, EventNumber, Lever, MoveStage, NodeId, Operation, Signal, Work};
 use raftbox_observe::Observed;
 use raftbox_observe::links::{Cuts, Link};
@@ -89,28 +88,35 @@ impl LastingFaults {
         }
     }
 
-    /// Processes an event that the timeline has seen already.
-    pub(super) fn observe(&mut self, observed: &Observed<'_>, timeline: &Timeline) {
-        let Event::Cause(cause) = observed.event else { return };
-        let event = observed.number();
-        for node in 1..=self.servers {
-            self.set(Fault::StalledDisk, node, timeline.is_stalled(node), event);
+    /// Processes an event with its incidents.
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, incidents: &[Incident]) {
+        for incident in incidents {
+            self.observe_incident(incident);
         }
 
-        match *cause {
-            Cause::Link { from, to, up } => self.links.push((event, (from, to), up)),
-            Cause::Boot { node, .. } => self.end_downtime(node, event),
-            Cause::Disk { node, fault: DiskFault::Lies { lies } } => self.set(Fault::LyingDisk, node, lies, event),
-            Cause::Clock { node, ppm, .. } if observed.at == 0 => {
+        // The incident of a partition has only its first event, and a violation can come before its last one.
+        if let Event::Cause(Cause::Link { from, to, up }) = *observed.event {
+            self.links.push((observed.number(), (from, to), up));
+        } else if let Some((node, operation)) = Operation::of(observed.event) {
+            self.observe_operation(node, operation, observed.number());
+        }
+    }
+
+    fn observe_incident(&mut self, incident: &Incident) {
+        let node = incident.node;
+        let event = incident.moment.number();
+        match incident.kind {
+            IncidentKind::Lifecycle(Lifecycle::Boots { .. }) => self.end_downtime(node, event),
+            IncidentKind::DiskStalls { .. } => self.set(Fault::StalledDisk, node, true, event),
+            IncidentKind::StallEnds { .. } => self.set(Fault::StalledDisk, node, false, event),
+            IncidentKind::Disk(DiskFault::Lies { lies }) => self.set(Fault::LyingDisk, node, lies, event),
+            IncidentKind::Clock { ppm, .. } if incident.moment.at == 0 => {
                 self.first_drifts.insert(node, ppm);
             }
-            Cause::Clock { node, ppm, .. } => {
+            IncidentKind::Clock { ppm, .. } => {
                 let is_changed = self.first_drifts.get(&node) != Some(&ppm);
                 self.set(Fault::FastClock, node, is_changed && ppm > 0, event);
                 self.set(Fault::SlowClock, node, is_changed && ppm < 0, event);
-            }
-            _ if let Some((node, operation)) = Operation::of(observed.event) => {
-                self.observe_operation(node, operation, event);
             }
             _ => {}
         }
@@ -152,8 +158,8 @@ impl LastingFaults {
         }
     }
 
-    /// Processes a stop or a pause. Unlike the events, the incidents tell a crash from the operator's shutdown.
-    pub(super) fn observe_incident(&mut self, incident: &Incident) {
+    /// Processes a stop or a pause. Only the story tells a crash from the operator's shutdown.
+    pub(super) fn observe_stop(&mut self, incident: &DescribedIncident) {
         let node = incident.node;
         let event = incident.event_number();
         let fault = match incident.topic {

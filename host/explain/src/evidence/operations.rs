@@ -17,7 +17,7 @@ use super::timed::TimedOperation;
 use super::traffic::within;
 use super::{Details, Evidence};
 use crate::account_line::{ActionKind, Line};
-use crate::incident::{Category, Incident};
+use crate::evidence::{Category, DescribedIncident};
 use crate::phrases::{describe_call, node_names, ordinal};
 use crate::timeline::{Topic, seconds};
 use raftbox_check::Contradiction;
@@ -282,7 +282,7 @@ impl Evidence {
 
     fn was_down_throughout(&self, server: NodeId, events: &Range<EventNumber>) -> bool {
         let last_stop_or_start =
-            within(&self.incidents, &(EventNumber::FIRST..events.end), Incident::event_number).iter().rfind(
+            within(&self.incidents, &(EventNumber::FIRST..events.end), DescribedIncident::event_number).iter().rfind(
                 |incident| incident.node == server && matches!(incident.category, Category::Stop | Category::Restart),
             );
         let Some(incident) = last_stop_or_start else { return false };

@@ -17,8 +17,8 @@
 
 use super::chain::Chain;
 use super::{losses, snapshots};
+use crate::evidence::{Category, DescribedIncident};
 use crate::evidence::{Evidence, TimedOperation};
-use crate::incident::{Category, Incident};
 use crate::phrases::node_names;
 use raftbox_check::Contradiction;
 use raftbox_check::history::{Call, shown};
@@ -202,7 +202,7 @@ fn add_server_state(chain: &mut Chain<'_>, server: NodeId, events: &Range<EventN
     // A leader's lease can depend on its clock, from its election on. Guests, the Raft nodes written for raftbox, need
     // no such line: their own reports explain a lease.
     if chain.evidence.has_programs {
-        let role_began = role.map_or(events.start, Incident::event_number);
+        let role_began = role.map_or(events.start, DescribedIncident::event_number);
         chain.add_clock_jumps(server, &(role_began..events.end));
     }
     snapshots::add_state_origin(chain, server, events);

@@ -4,14 +4,14 @@
 //! [`Chain`], and add what they find. A chain ignores new lines once it is full, so each rule adds its most important
 //! lines first. It also ignores `None` and a second line for one event, so a rule can add any result without a check.
 //!
-//! Most searches look for an [`Incident`]: a fault, or a change of a server's state, such as "S2 crashes". A *life* of
+//! Most searches look for an [`DescribedIncident`]: a fault, or a change of a server's state, such as "S2 crashes". A *life* of
 //! a server lasts from one start to the next stop.
 
 use super::account::{Phase, Samples, Span};
 use super::quotation::gist;
 use crate::account_line::{ActionKind, Lane, Line};
+use crate::evidence::{Category, DescribedIncident};
 use crate::evidence::{Evidence, Output, TimedOperation, within};
-use crate::incident::{Category, Incident};
 use crate::phrases::{clock, shortened};
 use crate::timeline::{Topic, seconds};
 use raftbox_check::programs::entry_in;
@@ -90,8 +90,8 @@ impl<'a> Chain<'a> {
     }
 
     /// Adds the line of an incident, if there is one.
-    pub(super) fn add_incident(&mut self, incident: Option<&Incident>) {
-        self.add(incident.map(Incident::line));
+    pub(super) fn add_incident(&mut self, incident: Option<&DescribedIncident>) {
+        self.add(incident.map(DescribedIncident::line));
     }
 
     /// Makes a server the suspect, unless a more important line has named one.
@@ -137,7 +137,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Adds a restart, if there is one, and the stop before it.
-    pub(super) fn add_restart(&mut self, restart: Option<&Incident>) {
+    pub(super) fn add_restart(&mut self, restart: Option<&DescribedIncident>) {
         let Some(restart) = restart else { return };
         self.add([restart.line()]);
         self.add(self.stop_lines_before(restart.node, restart.event_number()));
@@ -149,7 +149,7 @@ impl<'a> Chain<'a> {
             .incidents(events.clone())
             .rev()
             .filter(|incident| incident.node == node && matches!(incident.topic, Topic::Restarts { .. }));
-        self.add(restarts.clone().map(Incident::line));
+        self.add(restarts.clone().map(DescribedIncident::line));
         for restart in restarts {
             self.add(self.stop_lines_before(node, restart.event_number()));
         }
@@ -174,9 +174,9 @@ impl<'a> Chain<'a> {
     pub(super) fn incidents(
         &self,
         events: Range<EventNumber>,
-    ) -> impl DoubleEndedIterator<Item = &'a Incident> + Clone + use<'a> {
+    ) -> impl DoubleEndedIterator<Item = &'a DescribedIncident> + Clone + use<'a> {
         let events = events.start..events.end.min(self.end.number().next());
-        within(&self.evidence.incidents, &events, Incident::event_number).iter()
+        within(&self.evidence.incidents, &events, DescribedIncident::event_number).iter()
     }
 
     /// Returns the last incident of a server before an event, among those of some categories.
@@ -185,24 +185,25 @@ impl<'a> Chain<'a> {
         node: NodeId,
         categories: &[Category],
         before: EventNumber,
-    ) -> Option<&'a Incident> {
+    ) -> Option<&'a DescribedIncident> {
         self.incidents(EventNumber::FIRST..before)
             .rfind(|incident| incident.node == node && categories.contains(&incident.category))
     }
 
     /// Returns the last role that a server has reported before an event, unless it has restarted since.
-    pub(super) fn last_role(&self, node: NodeId, before: EventNumber) -> Option<&'a Incident> {
+    pub(super) fn last_role(&self, node: NodeId, before: EventNumber) -> Option<&'a DescribedIncident> {
         let last = self.last_incident(node, &[Category::Leads, Category::State, Category::Restart], before);
         last.filter(|incident| incident.category != Category::Restart)
     }
 
     /// Returns the event in which a server has last restarted before an event, or else the first event of the run.
     pub(super) fn life_start(&self, node: NodeId, before: EventNumber) -> EventNumber {
-        self.last_incident(node, &[Category::Restart], before).map_or(EventNumber::FIRST, Incident::event_number)
+        self.last_incident(node, &[Category::Restart], before)
+            .map_or(EventNumber::FIRST, DescribedIncident::event_number)
     }
 
     /// Returns the last restart of a server in some events. Its first start does not count.
-    pub(super) fn last_restart(&self, node: NodeId, events: &Range<EventNumber>) -> Option<&'a Incident> {
+    pub(super) fn last_restart(&self, node: NodeId, events: &Range<EventNumber>) -> Option<&'a DescribedIncident> {
         self.incidents(events.clone())
             .rfind(|incident| incident.node == node && matches!(incident.topic, Topic::Restarts { .. }))
     }
@@ -237,7 +238,7 @@ impl<'a> Chain<'a> {
         let signal = self
             .incidents(life.clone())
             .rfind(|incident| incident.node == node && matches!(incident.topic, Topic::Signal(_)));
-        lines.extend(signal.map(Incident::line));
+        lines.extend(signal.map(DescribedIncident::line));
 
         // A program that ends by itself usually prints its reason last.
         if stop.topic == Topic::Exits {
@@ -247,7 +248,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Returns the last election before an event.
-    pub(super) fn last_election(&self, before: EventNumber) -> Option<&'a Incident> {
+    pub(super) fn last_election(&self, before: EventNumber) -> Option<&'a DescribedIncident> {
         self.incidents(EventNumber::FIRST..before).rfind(|incident| incident.category == Category::Leads)
     }
 
@@ -280,11 +281,11 @@ impl<'a> Chain<'a> {
             Category::Restart => self.has_lost_data(incident),
             _ => false,
         });
-        damage.map(Incident::line)
+        damage.map(DescribedIncident::line)
     }
 
     /// Whether a server lacks data after this restart. Only for programs does the evidence list the losses by file.
-    fn has_lost_data(&self, restart: &Incident) -> bool {
+    fn has_lost_data(&self, restart: &DescribedIncident) -> bool {
         match self.evidence.restarts.iter().find(|listed| listed.event_number() == restart.event_number()) {
             Some(program_restart) => !program_restart.losses.is_empty(),
             None => restart.topic == Topic::Restarts { has_loss: true },

@@ -8,8 +8,8 @@
 
 use super::chain::Chain;
 use crate::account_line::Line;
+use crate::evidence::DescribedIncident;
 use crate::evidence::{Evidence, LeverEvent, Output};
-use crate::incident::Incident;
 use raftbox_event::{EventNumber, Lever, NodeId};
 use raftbox_observe::facts::{Change, RaftFact};
 use raftbox_scenario::FaultKind;
@@ -46,7 +46,7 @@ fn is_asked_election(chain: &Chain<'_>, event: EventNumber) -> bool {
         return false;
     };
 
-    let previous_election = chain.last_election(event).map_or(EventNumber::FIRST, Incident::event_number);
+    let previous_election = chain.last_election(event).map_or(EventNumber::FIRST, DescribedIncident::event_number);
     let mut levers =
         chain.evidence.levers.iter().filter(|step| (previous_election..event).contains(&step.moment.number()));
     let last_transfer = levers.rfind(|step| step.is_performed && matches!(step.lever, Lever::Transfer(_)));

@@ -6,7 +6,7 @@
 use super::chain::Chain;
 use super::snapshots;
 use crate::account_line::Line;
-use crate::incident::Category;
+use crate::evidence::Category;
 use crate::phrases::node_names;
 use crate::timeline::Topic;
 use raftbox_event::{EventNumber, NodeId};

@@ -3,7 +3,7 @@
 //!
 //! A checker has compared printed lines, and the violation, a [`Breach`], has a *clue* for each. The output does not
 //! say why they disagree. So the *account*, the short explanation of the failure, quotes them, and adds the usual
-//! causes: snapshots, restarts, elections and damaged disks. Most of these are [`Incident`]s, the sentences about
+//! causes: snapshots, restarts, elections and damaged disks. Most of these are [`DescribedIncident`]s, the sentences about
 //! faults and changes of state.
 //!
 //! The [`Chain`] collects the lines of the account, and has room for only a few. So the most important ones come first.
@@ -11,7 +11,7 @@
 use super::chain::{Chain, quote_output};
 use super::snapshots;
 use crate::account_line::{ActionKind, Line};
-use crate::incident::{Category, Incident};
+use crate::evidence::{Category, DescribedIncident};
 use crate::timeline::Topic;
 use raftbox_check::{Breach, Clue, assertions};
 use raftbox_event::{EventNumber, NodeId};
@@ -136,14 +136,15 @@ fn add_any_restart(chain: &mut Chain<'_>, events: Range<EventNumber>) {
 }
 
 /// Returns the last restart or other state of a new leader, usually the start of its campaign.
-fn state_before_election<'a>(chain: &Chain<'a>, election: &Incident) -> Option<&'a Incident> {
+fn state_before_election<'a>(chain: &Chain<'a>, election: &DescribedIncident) -> Option<&'a DescribedIncident> {
     chain.last_incident(election.node, &[Category::State, Category::Restart], election.event_number())
 }
 
 /// Adds the last message of each server to a new leader during its campaign. raftbox cannot tell whether it is a vote.
-fn add_probable_votes(chain: &mut Chain<'_>, election: &Incident) {
+fn add_probable_votes(chain: &mut Chain<'_>, election: &DescribedIncident) {
     let evidence = chain.evidence;
-    let campaign_start = state_before_election(chain, election).map_or(EventNumber::FIRST, Incident::event_number);
+    let campaign_start =
+        state_before_election(chain, election).map_or(EventNumber::FIRST, DescribedIncident::event_number);
     let campaign = campaign_start..election.event_number();
 
     for voter in 1..=evidence.servers {

@@ -12,8 +12,8 @@
 
 use super::chain::{Chain, contains_any, quote_output};
 use crate::account_line::{ActionKind, Line};
+use crate::evidence::DescribedIncident;
 use crate::evidence::Output;
-use crate::incident::Incident;
 use crate::phrases::{installs, takes_snapshot};
 use raftbox_event::{EventNumber, Micros, NodeId, is_server};
 use raftbox_observe::facts::{Change, RaftFact};
@@ -124,12 +124,12 @@ fn reports_install_at(chain: &Chain<'_>, node: NodeId, at: Micros) -> bool {
 /// Returns the last step in `events` that has replaced a server's state: a restart, or a later snapshot in its log.
 pub(super) fn last_state_reset(chain: &Chain<'_>, node: NodeId, events: &Range<EventNumber>) -> Option<Line> {
     let restart = chain.last_restart(node, events);
-    let life = restart.map_or(events.start, Incident::event_number)..events.end;
+    let life = restart.map_or(events.start, DescribedIncident::event_number)..events.end;
     let install =
         chain.output(node, &life).rfind(|line| contains_any(line, &["snapshot"]) && contains_any(line, &INSTALL_WORDS));
     match install {
         Some(line) => Some(chain.with_turn_input(quote_output(line).with_action(ActionKind::Log))),
-        None => restart.map(Incident::line),
+        None => restart.map(DescribedIncident::line),
     }
 }
 

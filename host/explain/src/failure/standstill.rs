@@ -3,14 +3,14 @@
 //! The [`Chain`] collects these lines, and has room for only a few. So they are added in the order of importance: an
 //! exit that explains the standstill, the last progress, repeated errors, each server's last state, and the faults.
 //!
-//! An [`Incident`] is a fault, or a change of a server's state, such as "S2 crashes". A *life* of a server lasts from
+//! An [`DescribedIncident`] is a fault, or a change of a server's state, such as "S2 crashes". A *life* of a server lasts from
 //! one start to the next stop. A *turn* is one run of a server after one input, such as a packet or a timer.
 
 use super::account::Samples;
 use super::chain::{Chain, quote_output};
 use super::{repeated_errors, snapshots};
 use crate::account_line::{ActionKind, Line};
-use crate::incident::{Category, Incident};
+use crate::evidence::{Category, DescribedIncident};
 use crate::phrases::node_names;
 use crate::timeline::{Topic, seconds};
 use raftbox_check::reasons::begins_crash;
@@ -53,14 +53,14 @@ pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach, lagging: Option<No
     }
 
     // Show the first faults since. Those of the network have the node 0.
-    let is_fault = |incident: &&Incident| {
+    let is_fault = |incident: &&DescribedIncident| {
         incident.category != Category::State && (incident.node == 0 || servers.contains(&incident.node))
     };
     let faults = chain.incidents(since..EventNumber::MAX).filter(is_fault).take(FAULTS_MAX);
     let first_on_server = faults.clone().find(|incident| incident.node != 0 && incident.category != Category::Leads);
     chain.blame(lagging);
     chain.blame(first_on_server.map(|incident| incident.node));
-    chain.add(faults.map(Incident::line));
+    chain.add(faults.map(DescribedIncident::line));
 }
 
 /// Explains the exit of the lagging server, or else the first server's exit if no majority is left.
@@ -122,7 +122,7 @@ fn choose_stack_samples(chain: &mut Chain<'_>, last_progress: EventRef) {
 }
 
 /// Returns the exit of a server that has ended by itself, and has not run since.
-fn final_exit<'a>(chain: &Chain<'a>, node: NodeId) -> Option<&'a Incident> {
+fn final_exit<'a>(chain: &Chain<'a>, node: NodeId) -> Option<&'a DescribedIncident> {
     chain
         .last_incident(node, &[Category::Stop, Category::Restart], EventNumber::MAX)
         .filter(|incident| incident.topic == Topic::Exits)

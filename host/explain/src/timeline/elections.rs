@@ -6,36 +6,25 @@
 //! S2 leads term 3, elected by S2 and S3 in 0.004 s
 //! ```
 //!
-//! The timeline passes each event to [`Elections::observe`]. If the event is a [`TurningPoint`], a major change of one
-//! node, it also calls [`Elections::add_turning_point`]. In both calls, `nodes` has the state before the event.
-//!
-//! The *film*, the replay in the browser, describes the same turning points, with details from `view::milestone`. That
-//! file counts campaigns by itself, because there a campaign begins with its pre-vote, and here with its vote requests.
+//! Most of them put an [`Incident`] into words. In all methods, `nodes` has the state before the event.
 
-mod messages;
+mod heartbeats;
 mod refusals;
 
 use super::sentence::{OutlineRole, Sentence, Story, Topic};
+use crate::decision::Decision;
+use crate::incident::{CampaignReason, Incident, IncidentKind, Lifecycle, StepDownReason};
 use crate::marks::Tone;
-use crate::phrases::{describe_members, installs, node_names, steps_down};
-use crate::situations::{CampaignReason, StepDown};
-use crate::turning_point::TurningPoint;
-use messages::{Message, Messages};
+use crate::phrases::{describe_members, installs, leads, node_names, steps_down};
+use heartbeats::Heartbeats;
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, Micros, NodeId};
+use raftbox_event::{Cause, Effect, Event, Micros, NodeId};
+use raftbox_observe::members::NodeSet;
 use raftbox_observe::nodes::{Node, Nodes};
 use raftbox_observe::{EventRef, Observed};
 use refusals::Refusals;
-
-/// The current campaign of a candidate.
-#[derive(Clone, Debug, Default)]
-struct Campaign {
-    term: u64,
-    since: Micros,
-    votes: Set<NodeId>,
-}
 
 /// A snapshot that a node has installed.
 #[derive(Clone, Copy, Debug)]
@@ -49,15 +38,12 @@ struct Installed {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Elections {
-    messages: Messages,
+    heartbeats: Heartbeats,
     refusals: Refusals,
-    campaigns: Map<NodeId, Campaign>,
-    /// The number of pre-votes of a node since it lost its leader.
+    /// The number of pre-votes of a node since it lost its leader, or since the last election.
     pre_votes: Map<NodeId, u32>,
-
-    /// The message that has begun the current *turn*: one input of a node, with all its reactions.
-    turn_message: Option<Message>,
-    /// The snapshots of the current turn. They get their sentences if the node survives the turn.
+    /// The snapshots of the current *turn*: one input of a node, with all its reactions. They get their sentences if
+    /// the node survives the turn.
     installed: Vec<Installed>,
 
     has_mentioned_snapshot: bool,
@@ -66,57 +52,44 @@ pub(super) struct Elections {
 }
 
 impl Elections {
-    pub(super) fn observe(&mut self, observed: &Observed<'_>, nodes: &Nodes, story: &mut Story) {
-        if let Event::Cause(cause) = observed.event {
-            self.turn_message = None;
-            // `Decide` injects a fault in the middle of a turn. Each other cause ends the turn.
-            if !matches!(cause, Cause::Decide { .. }) {
-                self.add_installed(story);
-            }
-        }
-
+    /// Processes an event with its incidents.
+    pub(super) fn observe(
+        &mut self,
+        observed: &Observed<'_>,
+        incidents: &[Incident],
+        nodes: &Nodes,
+        story: &mut Story,
+    ) {
+        self.heartbeats.observe(observed, nodes);
         match observed.event {
-            Event::Effect(Effect::Sent { message, .. }) if let Some(message) = between_nodes(*message) => {
-                let leader = nodes.get(message.from).filter(|node| node.role == Some(Role::Leader));
-                self.messages.on_sent(message, leader.map_or(0, |node| node.term));
-            }
-            Event::Cause(Cause::Deliver { message, alterations, .. }) if alterations.is_empty() => {
-                if let Some(message) = between_nodes(*message)
-                    && let Some(receiver) = nodes.get(message.to)
-                    && receiver.state.is_up()
-                {
-                    self.on_arrival(message, receiver.term, observed.at);
-                }
-            }
+            // `Decide` injects a fault in the middle of a turn. Each other cause ends the turn.
+            Event::Cause(Cause::Decide { .. }) => {}
+            Event::Cause(_) => self.add_installed(story),
             Event::Effect(Effect::Note { node, .. }) => {
                 if let (Some(note), Some(before)) = (observed.note, nodes.get(*node)) {
                     self.on_note(*node, &note.body, before, story);
                 }
             }
-            _ => {}
+            Event::Effect(_) => {}
+        }
+
+        for incident in incidents {
+            if let Some(before) = nodes.get(incident.node) {
+                self.add_incident(incident, before, story);
+            }
         }
     }
 
-    fn on_arrival(&mut self, message: Message, receiver_term: u64, now: Micros) {
-        self.messages.on_arrival(message, receiver_term, now);
-        self.turn_message = Some(message);
-        if let Some(campaign) = self.campaigns.get_mut(&message.to)
-            && self.messages.brings_vote(message, campaign.term)
-        {
-            campaign.votes.insert(message.from);
+    /// Adds the sentence for a decision, if it is a refusal that is worth one.
+    pub(super) fn add_decision(&mut self, decision: &Decision, nodes: &Nodes, story: &mut Story) {
+        if let Some(refused) = decision.refused() {
+            self.refusals.add(decision.node, refused.peer, &refused.refusal, nodes, story);
         }
     }
 
-    /// Processes a step that a node reports, and that is no turning point.
+    /// Mentions the first snapshot of the run, and the first lease of each leader.
     fn on_note(&mut self, node: NodeId, body: &Body, before: &Node, story: &mut Story) {
         match *body {
-            // A candidate's own vote counts as soon as it is on disk.
-            Body::HardState { term, vote } if vote == node => {
-                if let Some(campaign) = self.campaigns.get_mut(&node).filter(|campaign| campaign.term == term) {
-                    campaign.votes.insert(node);
-                }
-            }
-            Body::HardState { term, vote } if vote != 0 => self.messages.on_vote_saved(node, vote, term),
             Body::Snapshot { index, term, .. } if !self.has_mentioned_snapshot => {
                 self.has_mentioned_snapshot = true;
                 let text = format!("S{node} takes the first snapshot, which replaces its log up to {index}@{term}");
@@ -130,47 +103,53 @@ impl Elections {
         }
     }
 
-    /// Adds the sentence for a turning point of a node.
-    pub(super) fn add_turning_point(
-        &mut self,
-        node: NodeId,
-        point: &TurningPoint<'_>,
-        nodes: &Nodes,
-        story: &mut Story,
-    ) {
-        let Some(before) = nodes.get(node) else { return };
-        match *point {
-            TurningPoint::Boots { .. } | TurningPoint::Stops(_) => {
-                self.campaigns.remove(&node);
+    fn add_incident(&mut self, incident: &Incident, before: &Node, story: &mut Story) {
+        let node = incident.node;
+        match incident.kind {
+            IncidentKind::Lifecycle(Lifecycle::Stops(_)) => {
                 self.pre_votes.remove(&node);
                 // A node that stops in the turn in which it installs a snapshot loses it.
                 self.installed.retain(|installed| installed.node != node);
             }
-            TurningPoint::Asks { term, is_pre_vote } => self.add_attempt(node, term, is_pre_vote, before, story),
-            TurningPoint::Stands { term } => self.begin_campaign(node, term, story.at),
-            TurningPoint::Leads { term } => self.add_victory(node, term, story),
-            TurningPoint::StepsDown { role, term, leader } => {
-                let text = match StepDown::classify(before.term, role, term, leader) {
-                    StepDown::LosesVote => steps_down(node, term, "is no longer a member", 0),
-                    // The node has just reported its reason as a refusal, which has a sentence.
-                    StepDown::Resigns => return,
-                    StepDown::NewerTerm | StepDown::Irregular => {
+            IncidentKind::Campaigns { campaign, is_pre_vote, reason, .. } => {
+                // A node that is cut off tries again and again. The story has only its first pre-vote.
+                if !self.pre_votes.contains_key(&node) && before.role != Some(Role::PreCandidate) {
+                    let term = campaign.term;
+                    let reason = self.describe_campaign_reason(node, reason, story.at);
+                    let action = if is_pre_vote { "starts a pre-vote for" } else { "asks for votes in" };
+                    add_leadership(story, node, term, format!("S{node} {reason} and {action} term {term}"));
+                }
+                if is_pre_vote {
+                    *self.pre_votes.or_default(node) += 1;
+                }
+            }
+            IncidentKind::Loses { term, votes } => {
+                let text = format!("S{node} is not elected in term {term}, with votes from {}", name_voters(votes));
+                story.add('✗', Tone::Term(term), text).about(node, Topic::State);
+            }
+            IncidentKind::Leads { term, candidate_since, votes, .. } => {
+                self.add_victory(node, term, candidate_since, votes, story);
+            }
+            IncidentKind::StepsDown { reason, loses_vote, term, leader } => {
+                let text = match reason {
+                    _ if loses_vote => steps_down(node, term, "is no longer a member", 0),
+                    StepDownReason::NewerTerm | StepDownReason::Irregular => {
                         steps_down(node, before.term, &format!("discovers term {term}"), leader)
                     }
+                    // If the node has a reason, it has just reported that as a refusal, which has a sentence.
+                    _ => return,
                 };
                 add_leadership(story, node, term, text).outlined(OutlineRole::Reaction, format!("S{node} steps down"));
             }
-            TurningPoint::Follows { term, leader } => {
-                let failed = if leader == 0 { 0 } else { self.pre_votes.remove(&node).unwrap_or(0) };
-                if before.role == Some(Role::Candidate) {
-                    self.add_defeat(node, story);
-                } else if failed > 1 {
+            IncidentKind::Follows { term, leader: leader @ 1.. } => {
+                // A candidate has the sentence about its defeat.
+                let failed = self.pre_votes.remove(&node).unwrap_or(0);
+                if failed > 1 && before.role != Some(Role::Candidate) {
                     let text = format!("S{node} follows S{leader} in term {term}, after {failed} failed pre-votes");
                     add_leadership(story, node, term, text);
                 }
             }
-            TurningPoint::Refuses { peer, refusal } => self.refusals.add(node, peer, refusal, nodes, story),
-            TurningPoint::Drops { first, last } => {
+            IncidentKind::Deletes { first, last, .. } => {
                 let text = dropped(node, first, before).unwrap_or_default();
                 let outline = format!("S{node} deletes {} from its log", name_entries(first, last));
                 story
@@ -178,10 +157,10 @@ impl Elections {
                     .about(node, Topic::State)
                     .outlined(OutlineRole::Reaction, outline);
             }
-            TurningPoint::Installs { index, term } => {
-                self.installed.push(Installed { node, index, term, moment: story.now() });
+            IncidentKind::Installs { index, term } => {
+                self.installed.push(Installed { node, index, term, moment: incident.moment });
             }
-            TurningPoint::Members { index, voters, outgoing, learners } => {
+            IncidentKind::ChangesMembers { index, ref voters, ref outgoing, ref learners } => {
                 let members = describe_members(voters, outgoing, learners);
                 let text = format!("S{node} changes the members in entry {index}: {members}");
                 story
@@ -189,32 +168,8 @@ impl Elections {
                     .about(node, Topic::Leadership { term: None })
                     .outlined_as(OutlineRole::Reaction);
             }
-            TurningPoint::Pauses | TurningPoint::Resumes | TurningPoint::Signal(_) => {}
+            _ => {}
         }
-    }
-
-    /// A node starts an attempt to lead a term.
-    fn add_attempt(&mut self, node: NodeId, term: u64, is_pre_vote: bool, before: &Node, story: &mut Story) {
-        if before.role == Some(Role::Candidate) {
-            self.add_defeat(node, story);
-        }
-
-        // A node that is cut off tries again and again. The story has only its first pre-vote.
-        if !self.pre_votes.contains_key(&node) && before.role != Some(Role::PreCandidate) {
-            let reason = self.describe_campaign_reason(node, before, story.at);
-            let action = if is_pre_vote { "starts a pre-vote for" } else { "asks for votes in" };
-            add_leadership(story, node, term, format!("S{node} {reason} and {action} term {term}"));
-        }
-
-        if is_pre_vote {
-            *self.pre_votes.or_default(node) += 1;
-        } else {
-            self.begin_campaign(node, term, story.at);
-        }
-    }
-
-    fn begin_campaign(&mut self, node: NodeId, term: u64, since: Micros) {
-        self.campaigns.insert(node, Campaign { term, since, votes: Set::default() });
     }
 
     /// The turn is over, so its snapshots are installed.
@@ -226,14 +181,11 @@ impl Elections {
     }
 
     /// Says why a node asks for votes.
-    fn describe_campaign_reason(&self, node: NodeId, before: &Node, now: Micros) -> String {
-        // A campaign counts as a leadership transfer only if a message from the leader has begun this turn.
-        let seems_requested =
-            self.turn_message.is_some_and(|message| message.from == before.leader && message.to == node);
-        match CampaignReason::find(before, seems_requested) {
+    fn describe_campaign_reason(&self, node: NodeId, reason: CampaignReason, now: Micros) -> String {
+        match reason {
             CampaignReason::NoLeader => "knows no leader".into(),
             CampaignReason::Transfer(leader) => format!("gets a leadership transfer from S{leader}"),
-            CampaignReason::Timeout(leader) => match self.messages.last_heard(node, leader) {
+            CampaignReason::Timeout(leader) => match self.heartbeats.last_heard(node, leader) {
                 Some(heard) if heard <= now => {
                     format!("has not heard from leader S{leader} for {}", seconds(now - heard))
                 }
@@ -242,26 +194,17 @@ impl Elections {
         }
     }
 
-    fn add_victory(&mut self, node: NodeId, term: u64, story: &mut Story) {
-        let campaign = self.campaigns.remove(&node).unwrap_or_default();
-        let mut outline = TurningPoint::Leads { term }.clause(format_args!("S{node}"));
+    fn add_victory(&mut self, node: NodeId, term: u64, candidate_since: Micros, votes: NodeSet, story: &mut Story) {
+        let mut outline = leads(node, term);
         let mut duration = String::new();
-        if !campaign.votes.is_empty() {
-            outline += &format!(", elected by {}", node_names(campaign.votes.iter()));
-            duration = format!(" in {}", seconds(story.at - campaign.since));
+        if !votes.is_empty() {
+            outline += &format!(", elected by {}", name_voters(votes));
+            duration = format!(" in {}", seconds(story.at - candidate_since));
         }
         add_leadership(story, node, term, format!("{outline}{duration}")).outlined(OutlineRole::Reaction, outline);
 
         self.pre_votes.clear();
         self.refusals.on_new_leader();
-    }
-
-    /// A candidate lost its election.
-    fn add_defeat(&mut self, node: NodeId, story: &mut Story) {
-        if let Some(Campaign { term, votes, .. }) = self.campaigns.remove(&node) {
-            let text = format!("S{node} is not elected in term {term}, with votes from {}", node_names(votes.iter()));
-            story.add('✗', Tone::Term(term), text).about(node, Topic::State);
-        }
     }
 
     /// Returns a sentence with the total numbers of denied votes and rejected messages, if there were any.
@@ -270,10 +213,8 @@ impl Elections {
     }
 }
 
-/// Returns `None` for a message from or to a client.
-fn between_nodes(name: MessageName) -> Option<Message> {
-    let (Endpoint::Node(from), Endpoint::Node(to)) = (name.from, name.to) else { return None };
-    Some(Message { from, to, number: name.n })
+fn name_voters(votes: NodeSet) -> String {
+    node_names(&Vec::from_iter(votes.iter()))
 }
 
 /// Adds a sentence about the leadership of a term.

@@ -1,5 +1,5 @@
 //! Writes the sentences about faults for the *story*, the list of a run's important events. They cover crashes and
-//! restarts, pauses, and faults of disks, clocks and links.
+//! restarts, pauses, and faults of disks and clocks.
 //!
 //! ```text
 //! S1, the leader, crashes during a turn, right after it started a sync; ...
@@ -9,18 +9,15 @@
 //! module for raftbox's own interface, or a *program*, an ordinary server with a file system. In all methods, `nodes`
 //! has the state before the event.
 //!
-//! Boots, clock changes or link changes at the same time become one sentence, such as "the network splits: S1 | S2 S3".
+//! Boots or clock changes at the same time become one sentence, such as "S1 to S5 boot with empty disks".
 //! [`Faults::flush`] adds it when another cause arrives.
 
-mod links;
 mod restarts;
 
 use super::sentence::{Story, Topic};
+use crate::incident::{Incident, IncidentKind, Lifecycle, Stop, may_continue_group};
 use crate::marks::Tone;
 use crate::phrases::{clock, node_names, printable};
-use crate::situations::Stop;
-use crate::turning_point::TurningPoint;
-use links::Links;
 use raftbox_abi::boundary::status;
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::sorted::Map;
@@ -29,7 +26,7 @@ use raftbox_event::{
 };
 use raftbox_observe::builds::Builds;
 use raftbox_observe::files::Files;
-use raftbox_observe::nodes::Nodes;
+use raftbox_observe::nodes::{Node, Nodes};
 use raftbox_observe::unsynced::{self, Unsynced};
 use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::Scenario;
@@ -94,7 +91,6 @@ pub(super) struct Faults {
     /// When each node has last found its disk full.
     disk_full_at: Map<NodeId, Micros>,
     restarts: Restarts,
-    links: Links,
     /// The changes that have no sentence yet.
     clock_changes: Vec<ClockChange>,
 }
@@ -130,7 +126,7 @@ impl Faults {
     pub(super) fn follow_files(&mut self, observed: &Observed<'_>, story: &mut Story) {
         if let Some(restart) = self.files.as_mut().and_then(|files| files.observe(observed)) {
             let (event, at) = restart.event;
-            let text = TurningPoint::RESTARTS.clause(Endpoint::of_node(restart.node));
+            let text = Lifecycle::RESTARTS.clause(Endpoint::of_node(restart.node));
             let sentence = story.add_at(EventRef { event, at }, '▲', Tone::Good, text);
             sentence.about(restart.node, Topic::Restarts { has_loss: !restart.losses.is_empty() });
             for clause in restart.clauses() {
@@ -139,60 +135,36 @@ impl Faults {
         }
     }
 
-    /// Adds the sentence for a turning point of a node. Halts and traps need the details of their events, so
-    /// `on_effect` adds them.
-    pub(super) fn add_turning_point(&self, node: NodeId, point: &TurningPoint<'_>, nodes: &Nodes, story: &mut Story) {
-        let who = Endpoint::of_node(node);
-        let leads = nodes.get(node).is_some_and(|node| node.role == Some(Role::Leader));
-        let who_with_role = &format!("{who}{}", if leads { ", the leader," } else { "" });
-        match *point {
-            TurningPoint::Stops(stop @ (Stop::Crash | Stop::CrashInTurn)) => {
-                let after = match self.last_actions.get(&node) {
-                    Some(last) if stop == Stop::CrashInTurn => format!(", right after it {}", last.words()),
-                    _ => String::new(),
-                };
-                let sentence = story.add('✗', Tone::Bad, point.clause(who_with_role) + &after);
-                sentence.about(node, Topic::Stops(stop)).add_clause(&self.describe_unsynced(node));
-                // The headline is for readers who do not know turns, so it only says "crashes".
-                sentence.headline = Some(TurningPoint::Stops(Stop::Crash).clause(who_with_role) + &after);
-            }
-            TurningPoint::Pauses => {
-                let sentence = story.add('‖', Tone::Bad, point.clause(who_with_role));
-                sentence.about(node, Topic::Pauses).explain("it does nothing, and keeps its memory");
-            }
-            TurningPoint::Resumes => {
-                story.add('▲', Tone::Good, point.clause(who)).about(node, Topic::Resumes);
-            }
-            TurningPoint::Signal(signal) => {
-                story.add('✗', Tone::Bad, point.clause(who)).about(node, Topic::Signal(signal));
-            }
-            _ => {}
+    /// Processes an event with its incidents.
+    pub(super) fn observe(
+        &mut self,
+        observed: &Observed<'_>,
+        incidents: &[Incident],
+        nodes: &Nodes,
+        story: &mut Story,
+    ) {
+        for incident in incidents {
+            self.add_incident(incident, observed.event, nodes, story);
         }
-    }
-
-    pub(super) fn observe(&mut self, observed: &Observed<'_>, nodes: &Nodes, story: &mut Story) {
-        match observed.event {
-            Event::Cause(cause) => self.on_cause(cause, nodes, story),
-            Event::Effect(effect) if let Some(node) = observed.event.node() => {
-                self.on_effect(node, effect, observed, story);
-            }
-            Event::Effect(_) => {}
+        if let Event::Effect(effect) = observed.event
+            && let Some(node) = observed.event.node()
+        {
+            self.on_effect(node, effect, observed, story);
         }
         unsynced::follow(&mut self.disks, |disk| disk, observed.event);
     }
 
-    fn on_cause(&mut self, cause: &Cause, nodes: &Nodes, story: &mut Story) {
-        let is_up = |node: NodeId| nodes.get(node).is_some_and(|node| node.state.is_up());
-        match *cause {
-            Cause::Boot { node, ref survivors } => {
-                if let Some(before) = nodes.get(node)
-                    && !before.state.is_up()
-                {
-                    let unsynced_writes = self.disk(node).map(|disk| disk.fate(survivors));
-                    self.restarts.on_boot(node, story.now(), unsynced_writes, before.log.last());
-                }
+    fn add_incident(&mut self, incident: &Incident, event: &Event<'_>, nodes: &Nodes, story: &mut Story) {
+        let Incident { moment, node, .. } = *incident;
+        match incident.kind {
+            IncidentKind::Lifecycle(Lifecycle::Stops(Stop::Halt | Stop::Trap)) => self.add_failure(node, event, story),
+            IncidentKind::Lifecycle(change @ Lifecycle::Signal(signal)) => {
+                story.add('✗', Tone::Bad, change.clause(Endpoint::of_node(node))).about(node, Topic::Signal(signal));
             }
-            Cause::Synced { node, status, boot, sync } if status != 0 => {
+            IncidentKind::Lifecycle(change) if let Some(before) = nodes.get(node) => {
+                self.add_server_change(node, change, event, before, story);
+            }
+            IncidentKind::SyncFails { boot, sync, status } => {
                 if let Some(disk) = self.disk(node).filter(|disk| disk.awaits(boot, sync)) {
                     let who = Endpoint::of_node(node);
                     let text = match self.files.as_ref().and_then(|files| files.syncing(node)) {
@@ -205,26 +177,69 @@ impl Faults {
                     }
                 }
             }
-
-            // The simulator ignores a fault that would replace the disk of a running node.
-            Cause::Disk { node, fault: DiskFault::Wiped | DiskFault::Restored { .. } } if is_up(node) => {}
-            Cause::Disk { node, fault: DiskFault::Swapped { with } } if is_up(node) || is_up(with) => {}
-            Cause::Disk { node, ref fault } => self.add_disk_fault(node, fault, story),
-
-            Cause::Decide {
-                node,
-                decision: ref decision @ (Decision::Failed { .. } | Decision::Misdirected { .. }),
-                ..
-            } => self.add_failed_call(node, decision, story),
-            Cause::Clock { node, jump, ppm } => {
-                self.clock_changes.push(ClockChange { moment: story.now(), node, jump, ppm });
+            IncidentKind::Disk(fault) => self.add_disk_fault(node, fault, story),
+            IncidentKind::FaultInTurn(fault @ (Decision::Failed { .. } | Decision::Misdirected { .. })) => {
+                self.add_failed_call(node, fault, story);
             }
-            Cause::Link { from, to, up } => self.links.on_change(from, to, up, story.now()),
+            IncidentKind::Clock { jump, ppm } => self.clock_changes.push(ClockChange { moment, node, jump, ppm }),
             _ => {}
         }
     }
 
-    fn add_disk_fault(&self, node: NodeId, fault: &DiskFault, story: &mut Story) {
+    /// A server boots, crashes, pauses or resumes.
+    fn add_server_change(
+        &mut self,
+        node: NodeId,
+        change: Lifecycle,
+        event: &Event<'_>,
+        before: &Node,
+        story: &mut Story,
+    ) {
+        let who = Endpoint::of_node(node);
+        let who_with_role = &format!("{who}{}", if before.role == Some(Role::Leader) { ", the leader," } else { "" });
+        match (change, event) {
+            // The sentence comes later, when the node has reported its state.
+            (Lifecycle::Boots { .. }, Event::Cause(Cause::Boot { survivors, .. })) if !before.state.is_up() => {
+                let unsynced_writes = self.disk(node).map(|disk| disk.fate(survivors));
+                self.restarts.on_boot(node, story.now(), unsynced_writes, before.log.last());
+            }
+            (Lifecycle::Stops(stop), _) => {
+                let after = match self.last_actions.get(&node) {
+                    Some(last) if stop == Stop::CrashInTurn => format!(", right after it {}", last.words()),
+                    _ => String::new(),
+                };
+                let sentence = story.add('✗', Tone::Bad, change.clause(who_with_role) + &after);
+                sentence.about(node, Topic::Stops(stop)).add_clause(&self.describe_unsynced(node));
+                // The headline is for readers who do not know turns, so it only says "crashes".
+                sentence.headline = Some(Lifecycle::Stops(Stop::Crash).clause(who_with_role) + &after);
+            }
+            (Lifecycle::Pauses, _) => {
+                let sentence = story.add('‖', Tone::Bad, change.clause(who_with_role));
+                sentence.about(node, Topic::Pauses).explain("it does nothing, and keeps its memory");
+            }
+            (Lifecycle::Resumes, _) => {
+                story.add('▲', Tone::Good, change.clause(who)).about(node, Topic::Resumes);
+            }
+            _ => {}
+        }
+    }
+
+    /// A node halts or traps in an event.
+    fn add_failure(&mut self, node: NodeId, event: &Event<'_>, story: &mut Story) {
+        self.restarts.on_failure(node);
+        let name = self.name_with_build(node);
+        if let Event::Effect(Effect::Halted { reason, code, .. }) = event {
+            let details = format!("{} (code {code})", printable(&String::from_utf8_lossy(reason)));
+            story.add('✗', Tone::Bad, format!("{name} halts")).about(node, Topic::Stops(Stop::Halt)).explain(&details);
+        } else {
+            let text = format!("{name} traps and is down");
+            let is_program = self.files.is_some();
+            let details = if is_program { "raftbox stopped its program" } else { "its guest panicked or broke a rule" };
+            story.add('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Trap)).explain(details);
+        }
+    }
+
+    fn add_disk_fault(&self, node: NodeId, fault: DiskFault, story: &mut Story) {
         let file_name = |file| match &self.files {
             Some(files) => files.name(node, file),
             None => FileName::numbered(file),
@@ -238,7 +253,7 @@ impl Faults {
     }
 
     /// A node's call to its disk fails, or writes to the wrong offset.
-    fn add_failed_call(&mut self, node: NodeId, decision: &Decision, story: &mut Story) {
+    fn add_failed_call(&mut self, node: NodeId, decision: Decision, story: &mut Story) {
         if matches!(decision, Decision::Failed { status: status::FULL }) {
             let previous = self.disk_full_at.insert(node, story.at);
             if previous.is_some_and(|previous| story.at - previous < FULL_DISK_REPEAT_WINDOW) {
@@ -255,20 +270,6 @@ impl Faults {
         }
         match effect {
             Effect::Truncate { .. } => self.restarts.on_truncate(node),
-            Effect::Halted { reason, code, .. } => {
-                self.restarts.on_failure(node);
-                let text = format!("{} halts", self.name_with_build(node));
-                let details = format!("{} (code {code})", printable(&String::from_utf8_lossy(reason)));
-                story.add('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Halt)).explain(&details);
-            }
-            Effect::Trapped { .. } => {
-                self.restarts.on_failure(node);
-                let text = format!("{} traps and is down", self.name_with_build(node));
-                let is_program = self.files.is_some();
-                let details =
-                    if is_program { "raftbox stopped its program" } else { "its guest panicked or broke a rule" };
-                story.add('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Trap)).explain(details);
-            }
             // A program gets an error from its disk.
             _ if let Some(error) = DiskEncounter::of(effect).filter(|error| error.failed_call().is_some()) => {
                 let text = format!("{} {}", Endpoint::of_node(node), error.words());
@@ -294,8 +295,7 @@ impl Faults {
 
     /// Adds the combined sentences, unless the next cause, at the time `next_at`, may belong to them.
     pub(super) fn flush(&mut self, next: Option<&Cause>, next_at: Micros, story: &mut Story) {
-        let may_belong = matches!(next, Some(Cause::Boot { .. } | Cause::Clock { .. } | Cause::Link { .. }));
-        if may_belong && next_at == story.at {
+        if next.is_some_and(may_continue_group) && next_at == story.at {
             return;
         }
 
@@ -304,7 +304,6 @@ impl Faults {
             story.add_at(moment, '·', Tone::Bad, describe_clocks(&self.clock_changes)).about(node, Topic::Clock);
             self.clock_changes.clear();
         }
-        self.links.flush(story);
     }
 }
 

@@ -6,7 +6,7 @@
 
 use super::sentence::Story;
 use crate::marks::Tone;
-use crate::situations::{Transit, Transits};
+use crate::transit::{Transit, Transits};
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, Micros, NodeId};
 use raftbox_observe::Observed;

@@ -12,8 +12,8 @@
 //! The story marks each loss and each rejection with `✗`. The outline keeps that mark for a node that fails by itself.
 
 use super::sentence::{Entry, OutlineRole, Sentence, Topic};
+use crate::incident::Stop;
 use crate::marks::Tone;
-use crate::situations::Stop;
 
 /// The mark of a fault that raftbox has injected.
 pub const FAULT: char = '↯';

@@ -8,9 +8,9 @@
 //! Other output is quoted.
 
 use super::sentence::{OutlineRole, Story, Topic};
+use crate::incident::Lifecycle;
 use crate::marks::Tone;
-use crate::phrases::{becomes, commits, votes_for};
-use crate::turning_point::TurningPoint;
+use crate::phrases::{becomes, commits, leads, votes_for};
 use raftbox_abi::note::Role;
 use raftbox_check::assertions::{self, Assertion};
 use raftbox_check::programs::entry_in;
@@ -92,7 +92,7 @@ impl Programs {
             Event::Cause(Cause::Boot { .. }) => {
                 let is_first_start = self.started.insert(node);
                 if is_first_start {
-                    let text = TurningPoint::Boots { again: false }.clause(name);
+                    let text = Lifecycle::Boots { again: false }.clause(name);
                     story.add('▲', Tone::Good, text).about(node, Topic::Starts);
                 }
             }
@@ -190,7 +190,7 @@ fn add_report(reported: &Reported, story: &mut Story) {
 /// Adds that a server leads. The sentence has the colour of its term, or that of term 1 if the term is unknown.
 fn add_new_leader(node: NodeId, term: u64, story: &mut Story) {
     let known_term = if term == 0 { None } else { Some(term) };
-    let text = TurningPoint::Leads { term }.clause(Endpoint::of_node(node));
+    let text = leads(node, term);
     story
         .add('◆', Tone::Term(known_term.unwrap_or(1)), text)
         .about(node, Topic::Leadership { term: known_term })

@@ -16,11 +16,10 @@
 //! The *outline* is a short story: only the faults, their ends, and the changes of leaders and members. A *program* is
 //! an ordinary server on the simulated Linux, and the *operator* is the simulated person who changes its cluster.
 
+use crate::incident::Stop;
 use crate::marks::Tone;
-use crate::situations::Stop;
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, Signal};
 use raftbox_observe::EventRef;
-use std::collections::BTreeSet;
 
 /// A sentence of the story.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -97,7 +96,7 @@ pub(crate) enum Details {
     /// Further clauses, with semicolons between them.
     Clauses(String),
     /// The sides of a partition.
-    Sides(Vec<BTreeSet<Endpoint>>),
+    Sides(Vec<Vec<Endpoint>>),
 }
 
 /// The role of a sentence in the outline, which decides its mark there.

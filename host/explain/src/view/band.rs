@@ -1,23 +1,26 @@
 //! Finds the bands of a run: the spans of time in which something is broken, such as "S2 is down from 1.2 s to 3 s".
 //!
 //! The web page draws them along its timelines, and the *film*, its replay of a run, has a caption for their starts and
-//! ends. Most bands begin with one event, such as a crash, and end with another. Two kinds are known only later:
+//! ends. A band begins with one [`Incident`], such as a crash, and ends with another. Some are known only later:
 //!
-//! - A partition cuts many links, each in an event of its own. Links that are cut together have one band if they split
-//!   the cluster into sides, and one band each otherwise. The first other cause completes such a group.
-//! - A slow disk or link shows only in a long wait for a sync or a message. `wait` finds those.
+//! - Links that are cut together have one band if they split the cluster into sides, and one band each otherwise.
+//! - A slow disk or link shows only in a long wait for a sync or a message. Its band reaches back to the start of
+//!   that wait.
 
 mod fault;
-mod wait;
 
 pub use fault::{Band, Fault};
 
-use super::{EventRef, Seen, View};
-use crate::situations::{Lifecycle, Partition};
+use super::EventRef;
+use crate::incident::{Detector, Incident, IncidentKind, Lifecycle, Network, Stall};
+use crate::transit::{Transit, Transits};
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, DiskFault, Endpoint, Event, Micros, NodeId};
-use raftbox_observe::links::Cuts;
-use wait::Waits;
+use raftbox_event::{DiskFault, Endpoint, Micros, NodeId};
+use raftbox_observe::Observed;
+
+/// A link is slow if a message takes this long. The limit is fixed: unlike that for the late packets in the story, it
+/// does not depend on the scenario's latency.
+const LATE_AFTER: Micros = 100_000;
 
 /// All spans of a run, in the order of their first events.
 #[derive(Clone, Debug, Default)]
@@ -25,9 +28,7 @@ pub struct Bands {
     all: Vec<Band>,
     /// The indexes in `all` of the spans that have not ended.
     open: Map<Fault, usize>,
-    /// The first event of the current group of link changes. More of them may follow.
-    link_changes: Option<EventRef>,
-    waits: Waits,
+    messages: Transits,
     /// For each slow disk or link: the index in `all` of its last span.
     last_waits: Map<Fault, usize>,
     /// Spans that may still change: those of the last link changes, and long waits that have not ended.
@@ -39,11 +40,6 @@ pub struct Bands {
 }
 
 impl Bands {
-    /// Creates the bands of a run with these disks, before its first event.
-    pub(super) fn for_disks(disk: &raftbox_scenario::Disk) -> Self {
-        Self { waits: Waits::new(disk), ..Self::default() }
-    }
-
     /// Each span.
     pub fn all(&self) -> impl Iterator<Item = &Band> {
         self.all.iter().chain(&self.pending)
@@ -83,23 +79,38 @@ impl Bands {
         self.sides.get(fault).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns one split for these cuts and remembers its sides, or else a fault for each cut link.
-    fn link_faults(&mut self, cuts: &Cuts) -> Vec<Fault> {
-        let Some(Partition { sides, label }) = Partition::find(cuts) else {
-            return cuts.iter().map(Fault::Cut).collect();
+    /// Returns one split and remembers its sides, or else a fault for each cut link.
+    fn link_faults(&mut self, network: &Network) -> Vec<Fault> {
+        let (sides, label) = match network {
+            Network::Whole => return Vec::new(),
+            Network::Cuts(links) => return links.iter().copied().map(Fault::Cut).collect(),
+            Network::Split { sides, label } => (sides, label),
         };
         let as_node = |end: &Endpoint| if let Endpoint::Node(node) = end { Some(*node) } else { None };
         let nodes_by_side = sides.iter().map(|side| side.iter().filter_map(as_node).collect()).collect();
 
-        let split = Fault::Split(label);
+        let split = Fault::Split(label.clone());
         self.sides.insert(split.clone(), nodes_by_side);
         vec![split]
     }
 
+    /// Inserts a span in the order of their first events, and returns its index.
+    fn insert(&mut self, band: Band) -> usize {
+        let position = self.all.partition_point(|other| other.from.event <= band.from.event);
+        // The later spans move by one.
+        for other in self.open.values_mut().chain(self.last_waits.values_mut()) {
+            if *other >= position {
+                *other += 1;
+            }
+        }
+        self.all.insert(position, band);
+        position
+    }
+
     fn begin(&mut self, fault: Fault, from: EventRef) {
         if !self.open.contains_key(&fault) {
-            self.open.insert(fault.clone(), self.all.len());
-            self.all.push(Band { fault, from, until: None });
+            let position = self.insert(Band { fault: fault.clone(), from, until: None });
+            self.open.insert(fault, position);
         }
     }
 
@@ -113,68 +124,53 @@ impl Bands {
         }
     }
 
-    /// Takes the next event into account; `before` is the state before it.
-    pub(super) fn observe(&mut self, seen: &Seen<'_>, before: &View) {
-        let moment = seen.moment();
-        if let Some(band) = self.waits.observe(seen) {
-            self.add_wait(band);
-        }
-
-        // Any *cause*, an input of the run, completes a group of link changes, except for a link change at the same
-        // time.
-        let event = seen.observed.event;
-        match event {
-            Event::Cause(Cause::Link { .. }) => {
-                if self.link_changes.is_some_and(|first| first.at != moment.at) {
-                    self.finish_link_changes(&before.cuts);
-                }
-                self.link_changes.get_or_insert(moment);
-            }
-            Event::Cause(cause) => {
-                self.finish_link_changes(&before.cuts);
-                // A moot cause is one that the simulator has ignored, such as the crash of a node that is down.
-                if seen.moot.is_some() {
-                    return;
-                }
-                self.on_disk_or_clock(cause, moment);
-            }
-            Event::Effect(_) => {}
-        }
-
-        if let Some(change) = Lifecycle::find(event)
-            && let Some(node) = event.node()
-        {
-            self.on_lifecycle(node, change, moment);
-        }
-    }
-
-    fn on_lifecycle(&mut self, node: NodeId, change: Lifecycle, moment: EventRef) {
-        match change {
-            Lifecycle::Stop(_) => {
+    /// Begins and ends the spans of an incident.
+    pub(super) fn add_incident(&mut self, incident: &Incident) {
+        let Incident { moment, node, .. } = *incident;
+        match incident.kind {
+            IncidentKind::Lifecycle(Lifecycle::Stops(_)) => {
                 self.end(moment, |fault| *fault == Fault::Paused(node));
                 self.begin(Fault::Down(node), moment);
             }
-            Lifecycle::Boot => self.end(moment, |fault| *fault == Fault::Down(node)),
-            Lifecycle::Pause => self.begin(Fault::Paused(node), moment),
-            Lifecycle::Resume => self.end(moment, |fault| *fault == Fault::Paused(node)),
-        }
-    }
+            IncidentKind::Lifecycle(Lifecycle::Boots { .. }) => self.end(moment, |fault| *fault == Fault::Down(node)),
+            IncidentKind::Lifecycle(Lifecycle::Pauses) => self.begin(Fault::Paused(node), moment),
+            IncidentKind::Lifecycle(Lifecycle::Resumes) => self.end(moment, |fault| *fault == Fault::Paused(node)),
 
-    fn on_disk_or_clock(&mut self, cause: &Cause, moment: EventRef) {
-        match *cause {
-            Cause::Disk { node, fault: DiskFault::Lies { lies: true } } => self.begin(Fault::Lies(node), moment),
-            Cause::Disk { node, fault: DiskFault::Lies { lies: false } } => {
-                self.end(moment, |fault| *fault == Fault::Lies(node));
+            IncidentKind::Disk(DiskFault::Lies { lies: true }) => self.begin(Fault::Lies(node), moment),
+            IncidentKind::Disk(DiskFault::Lies { lies: false }) => {
+                self.end(moment, |fault| *fault == Fault::Lies(node))
             }
-            Cause::Disk { node, fault: DiskFault::Wiped } => self.wipes.push((moment.event, node)),
-            Cause::Clock { node, ppm, .. } => {
+            IncidentKind::Disk(DiskFault::Wiped) => self.wipes.push((moment.event, node)),
+            IncidentKind::StallEnds { since, .. } => {
+                self.add_wait(Band { fault: Fault::Stalled(node), from: since, until: Some(moment) });
+            }
+
+            IncidentKind::Clock { ppm, .. } => {
                 let same = Fault::Clock(node, ppm);
                 self.end(moment, |fault| matches!(fault, Fault::Clock(whose, _) if *whose == node) && *fault != same);
                 if ppm != 0 {
                     self.begin(same, moment);
                 }
             }
+            IncidentKind::Links(ref changes) => {
+                let faults = self.link_faults(&changes.network);
+                let is_link_fault = |fault: &Fault| matches!(fault, Fault::Split(_) | Fault::Cut(_));
+                self.end(moment, |fault| is_link_fault(fault) && !faults.contains(fault));
+                for fault in faults {
+                    self.begin(fault, moment);
+                }
+            }
             _ => {}
+        }
+    }
+
+    /// Processes the next event, and adds a span if it ends the long wait of a message.
+    pub(super) fn observe_messages(&mut self, observed: &Observed<'_>) {
+        // A loss ends the wait too: a message that is lost and comes back later was not slow.
+        if let Some(transit) = self.messages.observe(observed)
+            && let Some(band) = late_message(transit, observed.at)
+        {
+            self.add_wait(Band { until: Some(observed.moment()), ..band });
         }
     }
 
@@ -187,38 +183,24 @@ impl Bands {
             *until = band.until.unwrap_or(*until).max(*until);
             return;
         }
-        let position = self.all.partition_point(|other| other.from.event <= band.from.event);
-        // The later spans move by one.
-        for other in self.open.values_mut().chain(self.last_waits.values_mut()) {
-            if *other >= position {
-                *other += 1;
-            }
-        }
-        self.last_waits.insert(band.fault.clone(), position);
-        self.all.insert(position, band);
+        let fault = band.fault.clone();
+        let position = self.insert(band);
+        self.last_waits.insert(fault, position);
     }
 
-    /// Begins and ends the spans of a complete group of link changes, after which these links are cut.
-    fn finish_link_changes(&mut self, cuts: &Cuts) {
-        let Some(moment) = self.link_changes.take() else { return };
-        let faults = self.link_faults(cuts);
-        let is_link_fault = |fault: &Fault| matches!(fault, Fault::Split(_) | Fault::Cut(_));
-        self.end(moment, |fault| is_link_fault(fault) && !faults.contains(fault));
-        for fault in faults {
-            self.begin(fault, moment);
-        }
-    }
-
-    /// Computes the spans that may still change, after the last event so far.
-    pub(super) fn update_pending(&mut self, now: &View) {
+    /// Computes the spans that may still change, after the last event so far. `now` is its time.
+    pub(super) fn update_pending(&mut self, detector: &Detector, now: Micros) {
         self.pending.clear();
-        if let Some(from) = self.link_changes {
-            let new = self.link_faults(&now.cuts).into_iter().filter(|fault| !self.open.contains_key(fault));
+        if let Some((from, network)) = detector.incomplete_link_changes() {
+            let new = self.link_faults(&network).into_iter().filter(|fault| !self.open.contains_key(fault));
             self.pending.extend(new.map(|fault| Band { fault, from, until: None }));
         }
+
         // Of several waits for one disk or link, the oldest counts.
+        let stalled = |Stall { node, since }| Band { fault: Fault::Stalled(node), from: since, until: None };
+        let late_messages = self.messages.current().filter_map(|transit| late_message(transit, now));
         let mut waiting: Map<Fault, Band> = Map::default();
-        for band in self.waits.unfinished(now.at()) {
+        for band in detector.stalls().map(stalled).chain(late_messages) {
             if waiting.get(&band.fault).is_none_or(|other| band.from < other.from) {
                 waiting.insert(band.fault.clone(), band);
             }
@@ -227,12 +209,19 @@ impl Bands {
     }
 }
 
+/// Returns the band of a message, without an end; `None` if it is not late at the time `now`.
+fn late_message(transit: Transit, now: Micros) -> Option<Band> {
+    if transit.age(now) < LATE_AFTER {
+        return None;
+    }
+    let link = (transit.message.from, transit.message.to);
+    Some(Band { fault: Fault::Late(link), from: transit.sent, until: None })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::view::entry::Entries;
-    use raftbox_event::{Effect, MessageName};
-    use raftbox_observe::Observed;
+    use raftbox_event::{Cause, Effect, Event, MessageName};
 
     fn bands(causes: &[(Micros, Cause)]) -> Vec<(String, Micros, Option<Micros>)> {
         let events: Vec<_> = causes.iter().map(|(at, cause)| (*at, Event::Cause(cause.clone()))).collect();
@@ -240,13 +229,16 @@ mod tests {
     }
 
     fn spans(events: &[(Micros, Event<'_>)]) -> Vec<(String, Micros, Option<Micros>)> {
-        let (mut bands, mut view) = (Bands::default(), View::new(3));
+        let mut bands = Bands::default();
+        let mut detector = Detector::default();
         for (index, (at, event)) in (0..).zip(events) {
-            let seen = Seen { observed: Observed { index, at: *at, event, note: None }, moot: None };
-            bands.observe(&seen, &view);
-            view.observe(&seen, &Entries::default());
+            let observed = Observed { index, at: *at, event, note: None };
+            for incident in detector.observe(&observed, false, &|_| None) {
+                bands.add_incident(&incident);
+            }
+            bands.observe_messages(&observed);
         }
-        bands.update_pending(&view);
+        bands.update_pending(&detector, events.last().map_or(0, |(at, _)| *at));
         let described = |band: &Band| (band.fault.name(), band.from.at, band.until.map(|until| until.at));
         bands.all().map(described).collect()
     }

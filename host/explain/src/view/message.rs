@@ -368,13 +368,6 @@ impl Messages {
         position.is_some_and(|position| self.confirms.contains(&position))
     }
 
-    /// The nodes that granted `node` a request. It counts replies of this shape, sent since `since` and arrived up to
-    /// `event`.
-    #[must_use]
-    pub fn granted(&self, node: NodeId, shape: Shape, since: Micros, event: u64) -> Vec<NodeId> {
-        self.granted_by(node, since, &|message| message.shape() == shape && message.has_arrived(event))
-    }
-
     /// The number of votes or pre-votes that a node has, with its own; 0 if it asks for none.
     pub(crate) fn votes(&self, id: NodeId, node: &Node, event: u64) -> usize {
         // Votes for earlier terms do not count.

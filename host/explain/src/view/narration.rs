@@ -12,15 +12,13 @@
 //! now     812    1500000  S1 pauses.  It does nothing, and keeps its memory.  The others ...   S1 pauses
 //! ```
 
+use crate::incident::{Lifecycle, Stop};
 use crate::marks::Tone;
 use crate::phrases::upper;
-use crate::situations::Stop;
 use crate::timeline::{Details, Entry, Sentence, Topic};
-use crate::turning_point::TurningPoint;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Endpoint, names, printable};
 use raftbox_observe::EventRef;
-use std::collections::BTreeSet;
 
 /// The first field of a line, for each urgency. The other results in the same text begin with other words.
 const TAGS: [(&str, Urgency); 3] = [("may", Urgency::May), ("must", Urgency::Must), ("now", Urgency::Now)];
@@ -130,7 +128,7 @@ fn narrate(sentence: &Sentence) -> NarratedEvent {
 
     // The events that have a reason are the important ones, so they get a mark on the timeline.
     let mark = reason.map(|_| match (sentence.topic, sentence.node) {
-        (Topic::Stops(_), Some(node)) => TurningPoint::Stops(Stop::Crash).clause(Endpoint::of_node(node)),
+        (Topic::Stops(_), Some(node)) => Lifecycle::Stops(Stop::Crash).clause(Endpoint::of_node(node)),
         _ => sentence.headline().to_owned(),
     });
     let text = format!("{}.", upper(sentence.headline()));
@@ -140,7 +138,7 @@ fn narrate(sentence: &Sentence) -> NarratedEvent {
 
 /// Returns the details as a sentence of their own.
 fn describe_details(details: &Details) -> String {
-    let list = |side: &BTreeSet<Endpoint>, gap| Vec::from_iter(side.iter().map(ToString::to_string)).join(gap);
+    let list = |side: &[Endpoint], gap| Vec::from_iter(side.iter().map(ToString::to_string)).join(gap);
     match details {
         Details::None => String::new(),
         Details::Clauses(clauses) => format!("{}.", upper(clauses)),

@@ -6,7 +6,6 @@
 //! A `Tally` is a set of voters together with their configuration, so it can tell whether they are a majority.
 
 use super::band::Fault;
-use super::marker::Kind;
 use super::{Recording, View};
 use crate::view::tally::Tally;
 use raftbox_abi::note::Role;
@@ -67,8 +66,8 @@ impl Outlook {
                 return Some(Self::Slow);
             }
 
-            let first_violation = recording.tables().ticks.of(Kind::Violation).first();
-            if first_violation.is_some_and(|violation| violation.moment.event <= event) {
+            let first_violation = recording.tables().violations.first();
+            if first_violation.is_some_and(|violation| violation.event.get() <= event) {
                 return None;
             }
             let old_leader = leaders().find(|(_, other)| other.noted.term < term).map(|(id, _)| id);

@@ -18,7 +18,7 @@ use super::diagram::{Diagram, Window};
 use super::narration::Narration;
 use super::sentence::Scene;
 use super::why::{self, Why};
-use super::{EventRef, Seen, Tables, View, lane, note};
+use super::{EventRef, Seen, Tables, View, in_order, lane, note};
 use crate::judged_run::{JudgedRun, Printed};
 use crate::timeline::{Entry, Timeline};
 use raftbox_check::Ruling;
@@ -116,7 +116,7 @@ impl Recording {
         }
         self.bytes = bytes;
 
-        self.tables.bands.update_pending(&self.last);
+        self.tables.update_pending(self.last.at());
         self.extend_story();
         result.map_err(|(_, malformed)| malformed)
     }
@@ -193,12 +193,13 @@ impl Recording {
         self.story.shared_sort_by_key(|entry| entry.event);
     }
 
-    /// Adds a marker for each violated property.
+    /// Replaces the violations of this run with those in the checkers' latest results.
     pub fn mark_violations(&mut self, rulings: &[Ruling]) {
-        self.tables.ticks.judge(rulings);
+        let breaches = rulings.iter().filter_map(Ruling::breach).cloned().collect();
+        self.tables.violations = in_order(breaches, |breach| breach.event.get());
     }
 
-    /// Adds the story and the history of this run, and a marker for each violation.
+    /// Adds the story, the history and the violations of this run.
     pub fn add_judged(&mut self, run: &JudgedRun) {
         self.story.clone_from(&run.story);
         self.narration.clone_from(&run.narration);
@@ -388,7 +389,7 @@ impl Recording {
         };
         let message = self.tables.messages.get(name).filter(|message| message.grants == Some(false))?;
         let (Endpoint::Node(node), Endpoint::Node(peer)) = (name.from, name.to) else { return None };
-        self.tables.refusal(node, peer, message.sent.event)
+        Some(self.tables.decisions.last_refusal(node, peer, 0..message.sent.event)?.moment.event)
     }
 
     /// Explains why an entry is committed after an event, or is not.

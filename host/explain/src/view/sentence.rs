@@ -10,16 +10,14 @@
 //! ordinary server or client on the simulated Linux.
 
 use super::{Seen, Tables, View};
+use crate::incident::{IncidentKind, Lifecycle, StepDownReason, Stop};
 use crate::marks::{Tone, marking};
 use crate::phrases::{
     attempt_suffix, clock, describe_members, describe_request, milliseconds, ordinal, printable, read_mode, reply,
 };
 use crate::phrases::{installs, role, steps_down};
 use crate::refusals::refusal;
-use crate::situations::Stop;
 use crate::timeline::{Entry, dropped, seconds};
-use crate::turning_point::TurningPoint;
-use crate::view::milestone::{Reason, What};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, PropertyKind, Role};
@@ -55,6 +53,11 @@ impl Scene<'_> {
 
         let (mark, _word, tone) = if self.seen.moot.is_some() { ('·', "", Tone::Faint) } else { marking(observed) };
         Entry { event: observed.index, at: observed.at, mark, tone, text: printable(&text).into_owned() }
+    }
+
+    /// Returns the incident of the event, if it has one.
+    pub(super) fn incident(&self) -> Option<&IncidentKind> {
+        Some(&self.tables.incidents.at(self.seen.observed.index)?.kind)
     }
 
     /// Returns the time of the event.
@@ -132,16 +135,16 @@ impl Scene<'_> {
     fn describe_cause(&self, cause: &Cause) -> String {
         let who = self.machine_name();
         match cause.input() {
-            // `TurningPoint` has the words that other descriptions of a run use for these events too.
+            // `Lifecycle` has the words that other descriptions of a run use for these events too.
             Input::Boot { node, survivors } => self.describe_boot(node, survivors),
             Input::Crash { node } => {
-                TurningPoint::Stops(Stop::Crash).clause(self.name_with_role(node)) + &self.unsynced_suffix(node)
+                Lifecycle::Stops(Stop::Crash).clause(self.name_with_role(node)) + &self.unsynced_suffix(node)
             }
             Input::Pause { node } => {
-                TurningPoint::Pauses.clause(self.name_with_role(node)) + ": it does nothing, and keeps its memory"
+                Lifecycle::Pauses.clause(self.name_with_role(node)) + ": it does nothing, and keeps its memory"
             }
-            Input::Signal { signal, .. } => TurningPoint::Signal(signal).clause(who),
-            Input::Resume { .. } => TurningPoint::Resumes.clause(who),
+            Input::Signal { signal, .. } => Lifecycle::Signal(signal).clause(who),
+            Input::Resume { .. } => Lifecycle::Resumes.clause(who),
 
             Input::Deliver { message, copy, alterations, .. } => {
                 self.describe_arrival(message, copy, alterations.len())
@@ -342,12 +345,13 @@ impl Scene<'_> {
 
     /// Says why a leader steps down in this event, to follow its name. `term` is its new term.
     fn step_down_reason(&self, term: u64) -> String {
-        // The note of the new role has no reason, but the table of milestones does.
-        let milestone = self.tables.beats.of(self.seen.observed.index);
-        match milestone.map(|milestone| &milestone.what) {
-            Some(What::StepsDown(Reason::Alone)) => "hears no majority".into(),
-            Some(What::StepsDown(Reason::Disk)) => "gets no answer from its disk".into(),
-            Some(What::StepsDown(Reason::Removed)) => "is no longer a member".into(),
+        // The note of the new role has no reason, but its incident does.
+        match self.incident() {
+            Some(IncidentKind::StepsDown { reason, .. }) if *reason != StepDownReason::NewerTerm => match reason {
+                StepDownReason::NoMajority => "hears no majority".into(),
+                StepDownReason::StalledDisk => "gets no answer from its disk".into(),
+                _ => "is no longer a member".into(),
+            },
             _ => format!("discovers term {term}"),
         }
     }

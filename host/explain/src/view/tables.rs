@@ -13,16 +13,16 @@ use super::causality::Arrivals;
 use super::client::Operations;
 use super::diagram::marks::Marks;
 use super::entry::Entries;
-use super::marker::Ticks;
 use super::message::Messages;
-use super::milestone::Milestones;
 use super::program::Programs;
 use super::replication::Replications;
+use super::tally::Tallies;
 use super::{Seen, View};
-use crate::turning_point;
-use raftbox_abi::note::Body;
+use crate::decision::{Decision, Decisions};
+use crate::incident::{Detector, Incidents};
+use raftbox_check::Breach;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Effect, Event, EventNumber, Moot, NodeId};
+use raftbox_event::{EventNumber, Micros, Moot, NodeId};
 use raftbox_scenario::Scenario;
 
 /// The tables of a run.
@@ -36,16 +36,20 @@ pub struct Tables {
     pub entries: Entries,
     /// Spans of time with a fault.
     pub bands: Bands,
-    /// The markers of the timeline.
-    pub ticks: Ticks,
+    /// Faults, their ends, and the changes of leaders, members and logs.
+    pub incidents: Incidents,
+    /// Votes, appends, commits, reads and refusals.
+    pub decisions: Decisions,
+    /// The violations that the checkers have found, in order.
+    pub violations: Vec<Breach>,
     /// Arrivals, for causality.
     pub arrivals: Arrivals,
     /// Match and next index of each leader's followers.
     pub replications: Replications,
     /// The marks of a diagram.
     pub marks: Marks,
-    /// Elections and other milestones, with their details.
-    pub beats: Milestones,
+    /// The voters that captions count.
+    pub tallies: Tallies,
     /// The programs, in a cluster of programs.
     pub programs: Option<Programs>,
     /// Whether nodes run a guest that the scenario names, such as one with a bug.
@@ -54,8 +58,7 @@ pub struct Tables {
     pub(super) suspect: Option<(NodeId, EventNumber)>,
     /// The reason for each ignored cause, by the number of its event.
     moots: Map<u64, Moot>,
-    /// The numbers of the events in which a node reported a rejection. The key is that node and the rejected peer.
-    refusals: Map<(NodeId, NodeId), Vec<u64>>,
+    detector: Detector,
 }
 
 impl Tables {
@@ -63,21 +66,14 @@ impl Tables {
     pub(super) fn of(scenario: &Scenario) -> Self {
         let programs = if scenario.has_programs() { Some(Programs::of(scenario)) } else { None };
         let has_bugs = scenario.guests().iter().any(Option::is_some);
-        let bands = Bands::for_disks(&scenario.disk);
-        Self { messages: Messages::new(programs.is_some()), bands, programs, has_bugs, ..Self::default() }
+        let detector = Detector::new(&scenario.disk);
+        Self { messages: Messages::new(programs.is_some()), detector, programs, has_bugs, ..Self::default() }
     }
 
     /// The reason why the simulator ignored a cause; `None` if it did not, or if the event is no cause.
     #[must_use]
     pub fn moot(&self, event: u64) -> Option<Moot> {
         self.moots.get(&event).copied()
-    }
-
-    /// The last event up to `event` in which `node` noted that it rejected `peer`.
-    #[must_use]
-    pub fn refusal(&self, node: NodeId, peer: NodeId, event: u64) -> Option<u64> {
-        let refusals = self.refusals.get(&(node, peer))?;
-        refusals[..refusals.partition_point(|refusal| *refusal <= event)].last().copied()
     }
 
     /// Takes the next event into account. `before` is the state before it, and `describe` turns the bytes of a message
@@ -91,11 +87,6 @@ impl Tables {
         if let Some(moot) = seen.moot {
             self.moots.insert(seen.observed.index, moot);
         }
-        if let Event::Effect(Effect::Note { node, .. }) = seen.observed.event
-            && let Some(Body::Refused { peer, .. }) = seen.body()
-        {
-            self.refusals.or_default((*node, *peer)).push(seen.observed.index);
-        }
 
         if let Some(programs) = &mut self.programs {
             programs.observe(seen);
@@ -103,15 +94,25 @@ impl Tables {
         self.messages.observe(seen, describe);
         self.operations.observe(seen);
         self.entries.observe(seen);
-        self.bands.observe(seen, before);
-
-        // A turning point is a change of a node's state, such as a crash or an election.
-        let noted = |node| Some(&before.node(node)?.noted);
-        let point = if seen.moot.is_none() { turning_point::of(&seen.observed, noted) } else { None };
-        self.ticks.observe(seen, point.as_ref(), before);
         self.arrivals.observe(seen, &self.messages);
         self.replications.observe(seen, &self.messages);
         self.marks.observe(seen, before);
-        self.beats.observe(seen, point.as_ref(), before);
+
+        if let Some(decision) = Decision::find(&seen.observed, &self.detector) {
+            self.decisions.add(decision);
+        }
+        let noted = |node| Some(&before.node(node)?.noted);
+        for incident in self.detector.observe(&seen.observed, seen.moot.is_some(), &noted) {
+            self.bands.add_incident(&incident);
+            self.tallies.add_incident(&incident, before);
+            self.incidents.add(incident);
+        }
+        self.bands.observe_messages(&seen.observed);
+        self.tallies.observe_append(seen, before);
+    }
+
+    /// Computes the rows that may still change, after the last event so far. `now` is its time.
+    pub(super) fn update_pending(&mut self, now: Micros) {
+        self.bands.update_pending(&self.detector, now);
     }
 }

@@ -3,7 +3,10 @@
 //! During a change of the members, a *side* is the set of the old voters or that of the new ones, and a majority needs
 //! both. [`Members::is_quorum`] decides that.
 
-use crate::view::View;
+use crate::incident::{Incident, IncidentKind, Lifecycle};
+use crate::view::{Seen, View};
+use raftbox_abi::note::{Body, Role};
+use raftbox_event::sorted::Map;
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::members::{Members, NodeSet};
 
@@ -38,13 +41,24 @@ impl Tally {
         Self::new(view.members_of(node), &|other| other == node || answers(other))
     }
 
-    /// Whether the counted voters are a majority, on each side.
+    /// The voters of a node's own configuration that meet a condition.
+    pub fn among_voters(node: NodeId, view: &View, counts: &dyn Fn(NodeId) -> bool) -> Self {
+        let (voters, outgoing) = view.voters(node);
+        let members = Members {
+            voters: NodeSet::from_iter(voters),
+            outgoing: NodeSet::from_iter(outgoing),
+            ..Members::default()
+        };
+        Self::new(members, counts)
+    }
+
+    /// Whether they are a majority of each side.
     #[must_use]
     pub fn is_quorum(self) -> bool {
         self.members.is_quorum(self.nodes)
     }
 
-    /// Whether the configuration has old and new voters.
+    /// Whether the configuration has two sides.
     #[must_use]
     pub fn is_joint(self) -> bool {
         !self.members.outgoing.is_empty()
@@ -74,16 +88,61 @@ impl Tally {
     /// The size of a majority: `2`, or `2 old and 3 new`.
     #[must_use]
     pub fn needed(self) -> String {
-        self.describe_sides(&|side| {
-            // Tries each size, so that `is_quorum` stays the only definition of a majority.
-            let alone = Members { voters: NodeSet::first(side.len()), ..Members::default() };
-            (1..side.len()).find(|count| alone.is_quorum(NodeSet::first(*count))).unwrap_or(side.len()).to_string()
-        })
+        self.describe_sides(&|side| majority_size(side).to_string())
     }
 
     fn describe_sides(self, words: &dyn Fn(NodeSet) -> String) -> String {
         let new = words(self.members.voters);
         if self.is_joint() { format!("{} old and {new} new", words(self.members.outgoing)) } else { new }
+    }
+}
+
+/// Returns the number of voters that are a majority of a side.
+pub(super) fn majority_size(side: NodeSet) -> u32 {
+    // Tries each size, so that `is_quorum` stays the only definition of a majority.
+    let alone = Members { voters: NodeSet::first(side.len()), ..Members::default() };
+    (1..side.len()).find(|count| alone.is_quorum(NodeSet::first(*count))).unwrap_or(side.len())
+}
+
+/// The voters that captions count, by the events of those captions.
+#[derive(Clone, Debug, Default)]
+pub struct Tallies(Map<u64, Tally>);
+
+impl Tallies {
+    /// Returns the voters that are still up after a crash, or those that a node reaches when it asks for votes or wins.
+    ///
+    /// An append has a tally only if its leader is cut off from the majority.
+    #[must_use]
+    pub fn at(&self, event: u64) -> Option<Tally> {
+        self.0.get(&event).copied()
+    }
+
+    /// `before` is the state before the event of the incident.
+    pub(super) fn add_incident(&mut self, incident: &Incident, before: &View) {
+        let tally = match incident.kind {
+            IncidentKind::Lifecycle(Lifecycle::Stops(_)) => {
+                let up = Tally::up(before);
+                Tally { nodes: up.nodes - NodeSet::only(incident.node), ..up }
+            }
+            IncidentKind::Campaigns { .. } | IncidentKind::Leads { .. } => Tally::reached(incident.node, before),
+            _ => return,
+        };
+        self.0.insert(incident.moment.event, tally);
+    }
+
+    /// Processes the next event, if it is an append. `before` is the state before it.
+    pub(super) fn observe_append(&mut self, seen: &Seen<'_>, before: &View) {
+        // Only a cut link counts here, so most appends need no tally.
+        if let Some(Body::Append { .. }) = seen.body()
+            && !before.cuts.is_empty()
+            && let Some(node) = seen.observed.event.node()
+            && before.node(node).is_some_and(|state| state.noted.role == Some(Role::Leader))
+        {
+            let reached = Tally::reached(node, before);
+            if !reached.is_quorum() {
+                self.0.insert(seen.observed.index, reached);
+            }
+        }
     }
 }
 

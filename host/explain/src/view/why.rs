@@ -13,14 +13,15 @@
 //!
 //! | file | content |
 //! |---|---|
-//! | `note`, `refusal` | the steps of Raft that a node reports |
+//! | `decision` | votes, appends, commits, reads and refusals |
+//! | `note` | the other steps of Raft that a node reports |
 //! | [`commit`] | why an entry is committed, or is not |
 //! | [`rule`], `explanation` | the texts of the rules, and the type of the answer |
 
 pub mod commit;
+mod decision;
 mod explanation;
 mod note;
-mod refusal;
 pub mod rule;
 
 pub use explanation::Why;
@@ -51,6 +52,9 @@ fn find_rule(scene: &Scene<'_>) -> Option<Why> {
     // The other rules need nodes that report their steps of Raft. Ordinary programs do not.
     if scene.tables.programs.is_some() {
         return None;
+    }
+    if let Some(decision) = scene.tables.decisions.at(scene.seen.observed.index) {
+        return decision::explain(scene, decision);
     }
     match event {
         Event::Cause(cause) => explain_cause(scene, cause),

@@ -20,8 +20,10 @@ use super::exchange::Exchange;
 use super::model::Token;
 use super::scene::Scene;
 use notes::{DecisionNotes, cannot_arrive, text};
-use raftbox_abi::note::{Body, Refusal, Role};
+use raftbox_abi::note::{Refusal, Role};
 use raftbox_event::NodeId;
+use raftbox_explain::decision::DecisionKind;
+use raftbox_explain::incident::{Incident, IncidentKind};
 use raftbox_explain::view::message::{GuestKind, Message, Shape};
 use raftbox_scenario::teaching::Decision;
 use std::collections::BTreeMap;
@@ -60,9 +62,9 @@ pub(super) fn explain(scene: &Scene<'_>, since: u64) -> DecisionNotes {
     // If a leader steps down or refuses a change of members, the reason replaces the text beside its row. A lesson can
     // turn all such texts off.
     if scene.parts.decision != Some(Decision::Nothing) {
-        for (id, body) in scene.notes(since..scene.events) {
-            if let Some(reason) = describe_leader_refusal(&body) {
-                decision.notes.insert(id, vec![Token::Bad(reason)]);
+        for step in scene.decisions(since) {
+            if let Some(reason) = step.refused().and_then(|refused| describe_leader_refusal(&refused.refusal)) {
+                decision.notes.insert(step.node, vec![Token::Bad(reason)]);
             }
         }
     }
@@ -71,23 +73,25 @@ pub(super) fn explain(scene: &Scene<'_>, since: u64) -> DecisionNotes {
 
 /// Of equally important decisions, returns the last.
 fn most_important_decision(scene: &Scene<'_>, since: u64) -> Decision {
-    let decisions = scene.notes(since..scene.events).filter_map(|(id, body)| decision_behind(scene, id, &body));
-    match decisions.max_by_key(|(importance, _)| *importance as u8) {
-        Some((_, decision)) => decision,
+    let decisions =
+        scene.decisions(since).iter().map(|step| (rank_decision(scene, step.node, &step.kind), step.moment));
+    let incidents = scene.recording.tables().incidents.during(since..scene.events).iter();
+    let incidents = incidents.map(|incident| (rank_incident(scene, incident), incident.moment));
+
+    let candidates = decisions.chain(incidents).filter_map(|(ranked, moment)| Some((ranked?, moment)));
+    match candidates.max_by_key(|((importance, _), moment)| (*importance as u8, moment.event)) {
+        Some(((_, decision), _)) => decision,
         None => Decision::Nothing,
     }
 }
 
-/// Returns the decision that explains a step which the server `id` has reported.
-fn decision_behind(scene: &Scene<'_>, id: NodeId, step: &Body) -> Option<(Importance, Decision)> {
-    let leads = scene.node(id).noted.role == Some(Role::Leader);
-    Some(match *step {
-        Body::Commit { .. } if leads => (Importance::Commit, Decision::Copies(Some(id))),
-        Body::Install { .. } => (Importance::Snapshot, Decision::Snapshot),
-        Body::Append { .. } | Body::Truncate { .. } if !leads => (Importance::Append, Decision::Append),
-        Body::Role { role: Role::Leader, term, .. } => (Importance::Vote, Decision::Votes(Some(term))),
-        Body::HardState { term, vote } if vote != 0 => (Importance::Vote, Decision::Votes(Some(term))),
-        Body::Refused { refusal, .. } => match refusal {
+/// Returns the importance of a server's decision, and the part of the figure that explains it.
+fn rank_decision(scene: &Scene<'_>, id: NodeId, kind: &DecisionKind) -> Option<(Importance, Decision)> {
+    Some(match *kind {
+        DecisionKind::Commits { .. } if leads(scene, id) => (Importance::Commit, Decision::Copies(Some(id))),
+        DecisionKind::Appends { .. } if !leads(scene, id) => (Importance::Append, Decision::Append),
+        DecisionKind::Votes { term, .. } => (Importance::Vote, Decision::Votes(Some(term))),
+        DecisionKind::Refuses(ref refused) => match refused.refusal {
             Refusal::AppendGap { .. } | Refusal::AppendMismatch { .. } | Refusal::AppendStaleTerm { .. } => {
                 (Importance::Rejection, Decision::Append)
             }
@@ -96,9 +100,24 @@ fn decision_behind(scene: &Scene<'_>, id: NodeId, step: &Body) -> Option<(Import
             }
             _ => return None,
         },
-        Body::Read { .. } => (Importance::Read, Decision::Read),
+        DecisionKind::Reads { .. } => (Importance::Read, Decision::Read),
+        DecisionKind::Commits { .. } | DecisionKind::Appends { .. } => return None,
+    })
+}
+
+/// Like [`rank_decision`], for an incident that is the result of a decision.
+fn rank_incident(scene: &Scene<'_>, incident: &Incident) -> Option<(Importance, Decision)> {
+    Some(match incident.kind {
+        IncidentKind::Installs { .. } => (Importance::Snapshot, Decision::Snapshot),
+        IncidentKind::Deletes { .. } if !leads(scene, incident.node) => (Importance::Append, Decision::Append),
+        IncidentKind::Leads { term, .. } => (Importance::Vote, Decision::Votes(Some(term))),
         _ => return None,
     })
+}
+
+/// Whether the figure shows a server as a leader.
+fn leads(scene: &Scene<'_>, id: NodeId) -> bool {
+    scene.view.node(id).is_some_and(|node| node.noted.role == Some(Role::Leader))
 }
 
 /// Adds the last chunk of a snapshot that was sent to each server.
@@ -141,8 +160,7 @@ fn message_on_link<'a>(scene: &Scene<'a>, from: NodeId, to: NodeId, since: u64) 
 }
 
 /// Returns the reason why a leader steps down, or refuses a change of members.
-fn describe_leader_refusal(step: &Body) -> Option<String> {
-    let Body::Refused { refusal, .. } = step else { return None };
+fn describe_leader_refusal(refusal: &Refusal) -> Option<String> {
     Some(match refusal {
         Refusal::LeadQuorumSilent { heard, voters, .. } => format!("hears {heard} of {voters}: steps down"),
         Refusal::LeadDiskStalled { .. } => "steps down".into(),

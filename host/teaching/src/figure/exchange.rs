@@ -12,6 +12,7 @@ use raftbox_abi::Note;
 use raftbox_abi::note::rpc::Rpc;
 use raftbox_abi::note::{Body, Refusal};
 use raftbox_event::{Cause, Effect, Endpoint, Event, Moot, NodeId};
+use raftbox_explain::decision::Decision;
 use raftbox_explain::view::Recording;
 use raftbox_explain::view::message::{Message, Shape, What};
 use std::ops::Range;
@@ -106,6 +107,11 @@ impl<'a> Scene<'a> {
         self.reply(append, &|message| message.shape() == Shape::AppendReply)
     }
 
+    /// Returns the decisions from an event on.
+    pub(super) fn decisions(&self, since: u64) -> &'a [Decision] {
+        self.recording.tables().decisions.during(since..self.events)
+    }
+
     /// Returns the notes in some events, each with its server.
     pub(super) fn notes(&self, events: Range<u64>) -> impl Iterator<Item = (NodeId, Body)> {
         let events = self.recording.iter(events.start).take_while(move |(moment, _)| moment.event < events.end);
@@ -120,10 +126,9 @@ impl<'a> Scene<'a> {
     /// Returns the reason that the receiver has noted for its rejection of a message.
     pub(super) fn refusal(&self, request: &Exchange<'_>) -> Option<Refusal> {
         let arrived = request.arrived?;
-        self.notes(arrived..step_end(self.recording, arrived).min(self.events)).find_map(|(_, body)| match body {
-            Body::Refused { peer, refusal } if peer == request.from => Some(refusal),
-            _ => None,
-        })
+        let step = arrived..step_end(self.recording, arrived).min(self.events);
+        let decision = self.recording.tables().decisions.last_refusal(request.to, request.from, step)?;
+        Some(decision.refused()?.refusal)
     }
 }
 

@@ -16,7 +16,6 @@ use super::followed_write::FollowedWrite;
 use raftbox_abi::client::{self, Operation as Command, Reply};
 use raftbox_event::{ClientId, Effect, Event};
 use raftbox_explain::view::client::{Operation, Outcome};
-use raftbox_explain::view::marker::Kind;
 use raftbox_explain::view::{Recording, Tables, View, label};
 
 /// The number of last operations of each client that are searched.
@@ -94,7 +93,7 @@ impl LostWrite {
         let sentence = match operation.outcome(now.event) {
             Some((answered, Outcome::Done(value))) => {
                 // Without a violation, a read that returns another value has seen a newer write, which is correct.
-                let has_violation = tables.ticks.of(Kind::Violation).iter().any(|violation| violation.moment <= now);
+                let has_violation = tables.violations.iter().any(|violation| violation.moment() <= now);
                 breaks_promise = has_violation && !self.has_promised_value(recording, answered.event);
                 format!("C{client} reads {key}: {value}.")
             }

@@ -5,7 +5,8 @@
 //! or as a stop. The film computes its pace from the claims, and then fits the lines in.
 //!
 //! The nodes are *guests*, Raft modules for raftbox's own interface, or *programs*, ordinary servers on the simulated
-//! Linux. For guests, the important events come from several tables of the [`Recording`].
+//! Linux. For guests, the important events come from the incidents, the decisions and other tables of the
+//! [`Recording`].
 //!
 //! This file collects the events in order. A `Writer` then writes their lines, with its methods in these files:
 //!
@@ -30,10 +31,11 @@ use super::line::{FilmLine, Weight, kind, spell_number};
 use super::pace::Claim;
 use raftbox_check::Breach;
 use raftbox_event::NodeId;
+use raftbox_explain::decision::{Decision, Refused};
+use raftbox_explain::incident::Incident;
 use raftbox_explain::phrases::upper;
 use raftbox_explain::view::band::{Band, Fault};
 use raftbox_explain::view::client::{Attempt, Operation};
-use raftbox_explain::view::milestone::Milestone;
 use raftbox_explain::view::{EventRef, Recording, Tables, in_order};
 use raftbox_observe::links::Link;
 use repair::Repair;
@@ -53,8 +55,9 @@ pub struct Storyboard {
 
 /// An important event, before it has words.
 enum Happening<'a> {
-    /// A major step of Raft, such as an election.
-    Milestone(&'a Milestone),
+    /// Of the incidents, only the steps of Raft get their own lines. A fault gets those of its band.
+    Incident(&'a Incident),
+    Refusal(&'a Decision, &'a Refused),
     /// A [`Band`] is a fault with the period in which it lasts.
     FaultBegins(&'a Band),
     FaultEnds(&'a Band),
@@ -116,12 +119,17 @@ fn opening_line(servers: usize) -> FilmLine {
 fn collect_happenings(recording: &Recording) -> Vec<(EventRef, Happening<'_>)> {
     let tables = recording.tables();
     let mut happenings = Vec::new();
-    for milestone in tables.beats.all() {
-        happenings.push((milestone.moment, Happening::Milestone(milestone)));
+    for incident in tables.incidents.all() {
+        happenings.push((incident.moment, Happening::Incident(incident)));
+    }
+    for decision in tables.decisions.all() {
+        if let Some(refused) = decision.refused() {
+            happenings.push((decision.moment, Happening::Refusal(decision, refused)));
+        }
     }
     add_faults(tables, &mut happenings);
     add_retries(tables, &mut happenings);
-    for breach in tables.ticks.violations() {
+    for breach in &tables.violations {
         happenings.push((breach.moment(), Happening::Violation(breach)));
     }
     for repair in repair::repairs(recording) {
@@ -171,7 +179,8 @@ fn add_retries<'a>(tables: &'a Tables, happenings: &mut Vec<(EventRef, Happening
 /// Adds the line of an event, if it gets one. The methods of the writer return that line, and add its claims.
 fn narrate(writer: &mut Writer<'_>, moment: EventRef, happening: Happening<'_>) {
     let (line, default_kind) = match happening {
-        Happening::Milestone(milestone) => (writer.narrate_milestone(milestone), kind::MILESTONE),
+        Happening::Incident(incident) => (writer.narrate_incident(incident), kind::MILESTONE),
+        Happening::Refusal(decision, refused) => (writer.narrate_denied_vote(decision, refused), kind::MILESTONE),
         Happening::FaultBegins(band) => (writer.narrate_fault_start(band), kind::FAULT),
         Happening::FaultEnds(band) => (writer.narrate_fault_end(band), kind::FAULT_ENDS),
         Happening::LinksCut(links) => (Some(writer.narrate_cut_links(moment, &links)), kind::FAULT),

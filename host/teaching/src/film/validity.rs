@@ -4,17 +4,17 @@
 //! elected. So the [`kind`](FilmLine::kind) of a caption's line and its event name a fact, and the line is shown only
 //! while that fact holds. A line has two sentences, `text` and `more`, and the second can end before the first.
 //!
-//! The facts come from the tables of the [`Recording`]. `bands` has each fault with its period. `beats` has the
-//! *milestones*, such as elections. A [`Tally`] counts voters, for example those that are up.
+//! The facts come from the tables of the [`Recording`]. `bands` has each fault with its period. A *milestone* is a
+//! major step of Raft, such as an election. A [`Tally`] counts voters, for example those that are up.
 
 use super::followed_write::FollowedWrite;
 use super::line::{FilmLine, Weight, kind};
 use raftbox_abi::note::Role;
 use raftbox_event::{Micros, NodeId};
-use raftbox_explain::turning_point::TurningPoint;
+use raftbox_explain::incident::{Incident, IncidentKind};
+use raftbox_explain::phrases::leads;
 use raftbox_explain::view::band::{Band, Fault};
 use raftbox_explain::view::client::Operation;
-use raftbox_explain::view::milestone::What;
 use raftbox_explain::view::tally::Tally;
 use raftbox_explain::view::{Recording, View};
 
@@ -83,16 +83,13 @@ impl Interval<'_> {
 
     /// Whether the voters that the line counts, if any, are still the same.
     fn has_same_tally(&self, now: Tally) -> bool {
-        self.recording.tables().beats.tally(self.since).is_none_or(|then| then == now)
+        self.recording.tables().tallies.at(self.since).is_none_or(|then| then == now)
     }
 
     /// Whether a node has been elected since the line.
     fn has_election(&self) -> bool {
-        let milestones = self.recording.tables().beats.all();
-        let later = milestones[milestones.partition_point(|milestone| milestone.moment.event <= self.since)..].iter();
-        later
-            .take_while(|milestone| milestone.moment.event <= self.now)
-            .any(|milestone| matches!(milestone.what, What::Leads { .. }))
+        let later = self.recording.tables().incidents.during(self.since + 1..self.now + 1);
+        later.iter().any(|incident| matches!(incident.kind, IncidentKind::Leads { .. }))
     }
 
     /// Whether a node or a link has failed or come back since the line. Changes at the time of the line belong to its
@@ -104,27 +101,36 @@ impl Interval<'_> {
     }
 
     fn judge_milestone(&self) -> Valid {
-        let Some(milestone) = self.recording.tables().beats.of(self.since) else {
-            return Valid::BOTH;
-        };
+        let tables = self.recording.tables();
         let view = self.view;
-        let node = milestone.node;
-        match milestone.what {
-            What::Asks { .. } => Valid {
+
+        // The only decision that has a line is a denied vote.
+        if let Some(decision) = tables.decisions.at(self.since)
+            && let Some(refused) = decision.refused()
+        {
+            let text = is_campaigning(view, refused.peer) && view.is_up(decision.node);
+            return Valid { text, more: !self.has_election() };
+        }
+
+        let Some(&Incident { node, ref kind, .. }) = tables.incidents.at(self.since) else { return Valid::BOTH };
+        match *kind {
+            IncidentKind::Campaigns { .. } => Valid {
                 text: is_campaigning(view, node),
                 more: !self.has_election() && self.has_same_tally(Tally::reached(node, view)),
             },
-            What::Denies { candidate, .. } => {
-                Valid { text: is_campaigning(view, candidate) && view.is_up(node), more: !self.has_election() }
-            }
-            What::Leads { rival, .. } => {
+            IncidentKind::Leads { rival, .. } => {
                 // The second sentence says that the old leader, the rival, does not know yet.
                 let is_unaware = |rival| role(view, rival) == Some(Role::Leader);
                 Valid { text: view.leader() == Some(node), more: rival.is_none_or(is_unaware) }
             }
-            What::StepsDown(_) => Valid { text: role(view, node).is_some_and(|role| role != Role::Leader), more: true },
-            What::Drops { .. } | What::Installs { .. } => Valid { text: view.is_up(node), more: true },
-            What::Members { .. } => Valid { text: view.leader() == Some(node), more: true },
+            IncidentKind::StepsDown { .. } => {
+                Valid { text: role(view, node).is_some_and(|role| role != Role::Leader), more: true }
+            }
+            IncidentKind::Deletes { .. } | IncidentKind::Installs { .. } => {
+                Valid { text: view.is_up(node), more: true }
+            }
+            IncidentKind::ChangesMembers { .. } => Valid { text: view.leader() == Some(node), more: true },
+            _ => Valid::BOTH,
         }
     }
 
@@ -147,8 +153,11 @@ impl Interval<'_> {
         let fails_again = |band: &Band| band.fault.node() == node && self.contains(band.from.event);
 
         let says_that_it_leads = line.kind == kind::LEADS_ON;
-        let leads = node.is_some_and(|node| role(self.view, node) == Some(Role::Leader));
-        Valid { text: !self.outages().any(fails_again), more: self.is_quiet(line) && (leads || !says_that_it_leads) }
+        let is_leader = node.is_some_and(|node| role(self.view, node) == Some(Role::Leader));
+        Valid {
+            text: !self.outages().any(fails_again),
+            more: self.is_quiet(line) && (is_leader || !says_that_it_leads),
+        }
     }
 
     fn judge(&self, line: &FilmLine) -> Valid {
@@ -188,7 +197,7 @@ pub(super) fn describe_state(recording: &Recording, view: &View) -> FilmLine {
     let text = if recording.tables().programs.is_some() {
         String::new()
     } else if let Some(leader) = view.leader() {
-        TurningPoint::Leads { term: view.leading_term() }.clause(format_args!("S{leader}")) + "."
+        leads(leader, view.leading_term()) + "."
     } else {
         "Nobody leads.".into()
     };

@@ -6,7 +6,6 @@
 use super::LOOKAHEAD;
 use super::session::Session;
 use raftbox_event::Micros;
-use raftbox_explain::view::marker::Kind;
 use raftbox_teaching::film::{Film, Speed};
 
 /// A run must be simulated this far beyond its goal, because playback slows down ahead of important events.
@@ -62,9 +61,8 @@ impl Goal {
                 let events = events.min(session.recording().events());
                 if is_known(time.saturating_add(MARGIN)) { Some(RunPosition { events, time }) } else { None }
             }
-            // `ticks` has the markers of the timeline.
-            Self::Violation => match session.recording().tables().ticks.of(Kind::Violation).first() {
-                Some(marker) => Some(RunPosition { events: marker.moment.event + 1, time: marker.moment.at }),
+            Self::Violation => match session.recording().tables().violations.first() {
+                Some(violation) => Some(RunPosition { events: violation.event.get() + 1, time: violation.at }),
                 None if is_complete => Some(RunPosition::at_time(session, 0)),
                 None => None,
             },

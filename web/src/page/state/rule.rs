@@ -11,7 +11,6 @@ use crate::page::browser;
 use leptos::prelude::*;
 use raftbox_event::Micros;
 use raftbox_event::units::Span;
-use raftbox_explain::view::marker::Kind;
 use raftbox_scenario::parted;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::When;
@@ -22,7 +21,7 @@ const PLAY_BEFORE: Micros = 300_000;
 const PLAY_AFTER: Micros = 20_000;
 
 pub(crate) fn first_violation_time(session: &Session) -> Option<Micros> {
-    session.recording().tables().ticks.of(Kind::Violation).first().map(|marker| marker.moment.at)
+    session.recording().tables().violations.first().map(|violation| violation.at)
 }
 
 /// Whether the nodes of the shown run lack a rule.

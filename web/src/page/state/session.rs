@@ -429,7 +429,7 @@ impl Session {
 
     /// The time of the first violation of a property. An empty name stands for any property.
     pub(crate) fn violated_at(&self, property: &str) -> Option<Micros> {
-        let violations = self.recording.tables().ticks.violations();
+        let violations = &self.recording.tables().violations;
         violations
             .iter()
             .find(|violation| property.is_empty() || violation.property == property)

@@ -10,53 +10,41 @@
 //!
 //! The servers may have bugs. So each note sets what Raft demands beside what the server has done.
 
-use super::notes::{DecisionNotes, cannot_arrive, count_voters, describe_breach, text};
+use super::notes::{DecisionNotes, cannot_arrive, describe_breach, text};
 use crate::figure::exchange::Exchange;
 use crate::figure::model::Token;
 use crate::figure::scene::Scene;
-use raftbox_abi::note::{Body, Role};
+use raftbox_abi::note::Role;
 use raftbox_event::NodeId;
-use raftbox_explain::situations::{CommitRule, EntryCopy};
+use raftbox_explain::decision::{AppendCheck, CommitCheck, CommitRule, Counted, Decision, DecisionKind};
 use raftbox_explain::view::message::Shape;
-use raftbox_explain::view::tally::Tally;
 use raftbox_scenario::teaching::Detail;
 use std::collections::BTreeMap;
 
-/// The check that a follower makes when an append arrives.
-struct Check {
-    /// The paper's `prevLogIndex` and `prevLogTerm`.
-    previous_index: u64,
-    previous_term: u64,
-    /// The term of the follower's entry at that index; 0 if it has none.
-    own_term: u64,
-    /// Whether the sender's term is over.
-    is_stale: bool,
+/// A follower's answer to an append that has arrived.
+struct Answer {
+    /// The answer that Raft demands.
+    check: AppendCheck,
     /// Whether the follower has accepted the append, rightly or not.
     is_accepted: bool,
     /// The other contents of the message that change something, or that the logs do not show.
     remarks: Vec<String>,
 }
 
-impl Check {
+impl Answer {
     /// Returns `None` if the append has not arrived.
     fn new(scene: &Scene<'_>, append: &Exchange<'_>) -> Option<Self> {
         let before = scene.recording.before(append.arrived?);
-        let (previous_index, previous_term) = append.message.position("prev")?;
         let follower = &before.node(append.to)?.noted;
-
-        // A snapshot has only committed entries, so these always match.
-        let is_in_snapshot = previous_index < follower.log.first();
-        let own_term = if is_in_snapshot { previous_term } else { follower.log.term(previous_index) };
-        let is_stale = append.term() < follower.term;
+        let check = AppendCheck::new(append.term(), append.message.position("prev")?, follower);
 
         // A correct follower rejects an append that fails the check, even if it reports no reason. A broken one can
         // still reply with success.
-        let passes = own_term == previous_term && !is_stale;
         let is_confirmed = scene.append_reply(append).is_some_and(|reply| reply.message.grants == Some(true));
-        let is_accepted = scene.refusal(append).is_none() && (passes || is_confirmed);
+        let is_accepted = scene.refusal(append).is_none() && (check.passes() || is_confirmed);
 
         let count = entry_count(append);
-        let last_index = previous_index.saturating_add(count);
+        let last_index = check.previous_index.saturating_add(count);
         let leader_commit = append.message.number("commit").unwrap_or(0);
         let steps_down = append.term() > follower.term && follower.role == Some(Role::Leader);
         let mut remarks = Vec::new();
@@ -69,35 +57,27 @@ impl Check {
         if is_accepted && !steps_down && leader_commit > follower.commit && (count == 0 || leader_commit > last_index) {
             remarks.push(format!("leaderCommit {leader_commit},"));
         }
-        Some(Self { previous_index, previous_term, own_term, is_stale, is_accepted, remarks })
-    }
-
-    fn logs_match(&self) -> bool {
-        self.own_term == self.previous_term
-    }
-
-    /// Whether a correct follower accepts the append.
-    fn passes(&self) -> bool {
-        self.logs_match() && !self.is_stale
+        Some(Self { check, is_accepted, remarks })
     }
 
     /// Returns the follower's note: the remarks, the result of the check, and what the follower has done.
     fn note(&self, scene: &Scene<'_>, append: &Exchange<'_>) -> Vec<Token> {
-        let reason = if self.is_stale {
+        let check = self.check;
+        let reason = if check.is_stale {
             format!("term {} is over", append.term())
-        } else if self.previous_index == 0 {
+        } else if check.previous_index == 0 {
             "accepts".into()
-        } else if self.own_term == 0 {
+        } else if check.own_term == 0 {
             "no previous entry".into()
-        } else if self.logs_match() {
+        } else if check.logs_match() {
             "previous entry matches".into()
         } else {
-            format!("previous entry: term {}, not {}", self.own_term, self.previous_term)
+            format!("previous entry: term {}, not {}", check.own_term, check.previous_term)
         };
 
         let verdict = if !self.is_accepted {
             Token::Bad("rejects".into())
-        } else if !self.passes() {
+        } else if !check.passes() {
             Token::Fault("but accepts".into())
         } else if let Some(breach) = scene.wrong_reply(append, scene.append_reply(append)) {
             Token::Bad(describe_breach(breach))
@@ -123,22 +103,22 @@ fn describe_entries(append: &Exchange<'_>) -> String {
 
 /// Adds the arrow of one append, and the note of its receiver.
 pub(super) fn add_append(decision: &mut DecisionNotes, scene: &Scene<'_>, append: &Exchange<'_>) {
-    let check = Check::new(scene, append);
-    let mut note = match &check {
-        Some(check) => check.note(scene, append),
+    let answer = Answer::new(scene, append);
+    let mut note = match &answer {
+        Some(answer) => answer.note(scene, append),
         None => vec![text(format!("{} on the way", describe_entries(append)))],
     };
     if scene.parts.has(Detail::Next)
         && let Some(index) = append.message.number("prev")
     {
         note.insert(0, text(format!("nextIndex {},", index.saturating_add(1))));
-    } else if check.is_some() && entry_count(append) == 0 {
+    } else if answer.is_some() && entry_count(append) == 0 {
         note.insert(0, text("heartbeat,"));
     }
     decision.add_message(append, note);
 
     // Mark the compared entry in both logs. The sender has one mark for all followers, and a mismatch matters more.
-    if let Some(check) = check
+    if let Some(Answer { check, .. }) = answer
         && check.previous_index > 0
         && !check.is_stale
     {
@@ -166,7 +146,7 @@ pub(super) fn add_appends(decision: &mut DecisionNotes, scene: &Scene<'_>, since
         }
         let is_important = match append.message.shape() {
             Shape::Append(_) => true,
-            Shape::Heartbeat => Check::new(scene, &append).is_some_and(|check| !check.passes()),
+            Shape::Heartbeat => Answer::new(scene, &append).is_some_and(|answer| !answer.check.passes()),
             _ => continue,
         };
         let rank = (is_important, append.arrived);
@@ -191,53 +171,38 @@ pub(super) fn add_appends(decision: &mut DecisionNotes, scene: &Scene<'_>, since
 pub(super) fn add_copies(decision: &mut DecisionNotes, scene: &Scene<'_>, leader: Option<NodeId>, since: u64) {
     let Some(leader) = leader.or_else(|| scene.view.leader()) else { return };
     let state = &scene.node(leader).noted;
-    let has_committed =
-        scene.notes(since..scene.events).any(|(id, body)| id == leader && matches!(body, Body::Commit { .. }));
+    let is_own_commit = |step: &Decision| step.node == leader && matches!(step.kind, DecisionKind::Commits { .. });
+    let has_committed = scene.decisions(since).iter().any(is_own_commit);
     let index = match scene.parts.entry {
         Some(named) if scene.parts.decision.is_some() => named,
         _ if has_committed => state.commit,
         _ => state.log.last(),
     };
-    let term = state.log.term(index);
-    if term == 0 {
-        return;
-    }
 
-    let holders = scene.view.nodes().map(|(id, _)| id).filter(|id| has_copy(scene, *id, index, term));
-    let tally = count_voters(scene, leader, holders);
-    decision.notes.insert(leader, vec![judge_copies(scene, leader, index, tally)]);
-    decision.counted = tally.nodes.iter().collect();
+    // Unless the figure shows disks, it draws saved and unsaved entries alike. Its count must then include both.
+    let counted = if scene.parts.has(Detail::Disks) { Counted::OnDisk } else { Counted::AlsoInMemory };
+    let check = CommitCheck::new(scene.recording.tables(), &scene.view, leader, index, counted);
+    let Some(check) = check.filter(|check| check.term != 0) else { return };
+    decision.notes.insert(leader, vec![judge_copies(scene, leader, index, check)]);
+    decision.counted = check.holders.nodes.iter().collect();
 
     let is_committed = index <= state.commit;
-    for holder in tally.nodes.iter() {
+    for holder in check.holders.nodes.iter() {
         decision.compared.insert(holder, (index, is_committed));
     }
 }
 
-/// Whether the figure shows an entry in the log or in the snapshot of a server.
-fn has_copy(scene: &Scene<'_>, id: NodeId, index: u64, term: u64) -> bool {
-    let is_in_log = match EntryCopy::find(&scene.node(id).noted, index, term) {
-        EntryCopy::OnDisk => true,
-        // Unless the figure shows disks, it draws saved and unsaved entries alike. Its count must then include both.
-        EntryCopy::InMemory => !scene.parts.has(Detail::Disks),
-        EntryCopy::Absent => false,
-    };
-    let is_in_snapshot = index < scene.log(id).first();
-    (is_in_log || is_in_snapshot) && !scene.is_wiped(id)
-}
-
 /// Returns the leader's note: the number of copies, and whether the leader commits the entry.
-fn judge_copies(scene: &Scene<'_>, leader: NodeId, index: u64, tally: Tally) -> Token {
+fn judge_copies(scene: &Scene<'_>, leader: NodeId, index: u64, check: CommitCheck) -> Token {
+    let CommitCheck { term, holders, rule } = check;
     let state = &scene.node(leader).noted;
-    let term = state.log.term(index);
-    let copies = tally.words("copies");
-    let rule = CommitRule::apply(state, index, tally.is_quorum());
+    let copies = holders.words("copies");
 
     if index > state.commit {
         return match rule {
             CommitRule::Allows => Token::Text(format!("{copies}, not confirmed yet")),
             CommitRule::EarlierTerm => Token::Bad(format!("{copies}, but term {term}, not {}", state.term)),
-            CommitRule::NoMajority if tally.is_joint() => Token::Bad(format!("{copies}: needs both majorities")),
+            CommitRule::NoMajority if holders.is_joint() => Token::Bad(format!("{copies}: needs both majorities")),
             CommitRule::NoMajority => Token::Bad(format!("{copies}: no majority")),
         };
     }

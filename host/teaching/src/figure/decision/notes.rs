@@ -8,8 +8,6 @@ use crate::figure::model::{Arrow, RpcLabel, Token};
 use crate::figure::scene::Scene;
 use raftbox_check::Breach;
 use raftbox_event::NodeId;
-use raftbox_explain::view::tally::Tally;
-use raftbox_observe::members::{Members, NodeSet};
 use std::collections::BTreeMap;
 
 /// The parts of a figure that explain a decision.
@@ -53,14 +51,6 @@ pub(super) fn describe_breach(breach: &Breach) -> String {
         "keeps-matching-entries" => "but deletes".into(),
         rule => format!("but breaks {rule}"),
     }
-}
-
-/// Counts those of `servers` that are voters in the configuration of the server `counter`.
-pub(super) fn count_voters(scene: &Scene<'_>, counter: NodeId, servers: impl IntoIterator<Item = NodeId>) -> Tally {
-    let (voters, outgoing) = scene.view.voters(counter);
-    let members =
-        Members { voters: NodeSet::from_iter(voters), outgoing: NodeSet::from_iter(outgoing), ..Members::default() };
-    Tally { members, nodes: NodeSet::from_iter(servers) & members.voting() }
 }
 
 /// Whether the receiver of a message that has not arrived is down or cut off. The figure shows that without an arrow.

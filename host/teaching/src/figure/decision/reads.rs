@@ -8,7 +8,7 @@
 //! S2  follower  ← S1: ✓ confirms S1
 //! ```
 
-use super::notes::{DecisionNotes, count_voters, describe_breach, text};
+use super::notes::{DecisionNotes, describe_breach, text};
 use crate::figure::exchange::Exchange;
 use crate::figure::model::Token;
 use crate::figure::scene::Scene;
@@ -17,6 +17,7 @@ use raftbox_abi::note::{ReadMode, Role};
 use raftbox_event::{Cause, ClientId, Endpoint, Event, NodeId};
 use raftbox_explain::view::client::{Operation, Read};
 use raftbox_explain::view::message::GuestKind;
+use raftbox_explain::view::tally::Tally;
 use std::collections::BTreeMap;
 
 /// A read that has reached a server.
@@ -112,7 +113,7 @@ fn add_leader_read(decision: &mut DecisionNotes, scene: &Scene<'_>, read: &Recei
         }
     }
 
-    let tally = count_voters(scene, leader, confirming);
+    let tally = Tally::among_voters(leader, &scene.view, &|voter| confirming.contains(&voter));
     let count = tally.words("confirm");
     let read_index = answer.map_or(state.commit, |answer| answer.index);
     if answer.is_some() {

@@ -11,15 +11,16 @@
 //! Each implementation has its own format of messages. So the contents of requests and replies come from the reports of
 //! their senders. The servers may have bugs, so a vote that Raft forbids is marked.
 
-use super::notes::{DecisionNotes, cannot_arrive, count_voters, describe_breach, text};
+use super::notes::{DecisionNotes, cannot_arrive, describe_breach, text};
 use crate::figure::exchange::Exchange;
 use crate::figure::model::{Entry, EntryState, Token};
 use crate::figure::scene::Scene;
+use raftbox_abi::note::Role;
 use raftbox_abi::note::rpc::Rpc;
-use raftbox_abi::note::{Refusal, Role};
 use raftbox_event::NodeId;
-use raftbox_explain::situations::{LastEntry, LogOrder};
+use raftbox_explain::decision::{LastEntry, LogOrder, VoteCheck, VoteReason};
 use raftbox_explain::view::message::Message;
+use raftbox_explain::view::tally::Tally;
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -91,26 +92,21 @@ impl<'a> Ballot<'a> {
 
         let before = scene.recording.before(arrived);
         let Some(voter) = before.node(request.to).map(|node| &node.noted) else { return Vec::new() };
-        let voter_last = LastEntry { index: voter.log.last(), term: voter.log.term(voter.log.last()) };
-        let has_voted_for_other = voter.term == term && voter.vote() != 0 && voter.vote() != request.from;
+        let VoteCheck { reason, voter_last, must_deny } =
+            VoteCheck::new(request.from, self.candidate_last, term, is_pre_vote, voter, scene.refusal(request));
 
-        // The reason that the voter has reported comes first. Without one, its state gives the reason.
-        let mut note = match scene.refusal(request) {
-            Some(Refusal::VoteLeaderAlive { leader, .. }) if leader == request.to => vec![text("still leads")],
-            Some(Refusal::VoteLeaderAlive { leader, .. }) => vec![text(format!("still hears S{leader}"))],
-            Some(Refusal::VotePromised { .. }) => vec![text("a lease may last")],
-            Some(Refusal::VoteTaken { by, .. }) => vec![text(format!("already voted for S{by}"))],
-            _ if voter.term > term => vec![text(format!("term {term} is over"))],
-            _ if has_voted_for_other => vec![text(format!("already voted for S{}", voter.vote()))],
-            _ if voter_last != self.candidate_last || (is_only_candidate && voter_last.index > 0) => {
+        let mut note = match reason {
+            VoteReason::LeaderAlive(leader) if leader == request.to => vec![text("still leads")],
+            VoteReason::LeaderAlive(leader) => vec![text(format!("still hears S{leader}"))],
+            VoteReason::Lease => vec![text("a lease may last")],
+            VoteReason::StaleTerm => vec![text(format!("term {term} is over"))],
+            VoteReason::AlreadyVoted(other) => vec![text(format!("already voted for S{other}"))],
+            VoteReason::Logs if voter_last != self.candidate_last || (is_only_candidate && voter_last.index > 0) => {
                 compare_logs(scene, request, self.candidate_last, voter_last)
             }
-            _ => vec![text(format!("for S{}", request.from))],
+            VoteReason::Logs => vec![text(format!("for S{}", request.from))],
         };
 
-        // A yes is wrong after another vote in this term, or for an older log (paper, 5.2 and 5.4.1).
-        let must_deny =
-            (has_voted_for_other && !is_pre_vote) || LogOrder::compare(self.candidate_last, voter_last).is_behind();
         let answer = if !is_granted {
             Token::Bad("no".into())
         } else if must_deny {
@@ -220,8 +216,9 @@ fn count_votes(scene: &Scene<'_>, candidate: NodeId, election: Election, ballots
 
     // For a winner, also count the votes that are still on their way. Its number then agrees with the rows that say
     // yes.
-    let votes = own_ballots().filter(|ballot| if has_won { ballot.is_vote_sent } else { ballot.is_vote_received });
-    let tally = count_voters(scene, candidate, votes.map(|ballot| ballot.request.to).chain([candidate]));
+    let counts = |ballot: &Ballot<'_>| if has_won { ballot.is_vote_sent } else { ballot.is_vote_received };
+    let has_voted = |voter| voter == candidate || ballots.get(&(candidate, voter)).is_some_and(counts);
+    let tally = Tally::among_voters(candidate, &scene.view, &has_voted);
     let words = tally.words(if election.is_pre_vote { "pre-votes" } else { "votes" });
 
     if has_won && tally.is_quorum() {

@@ -19,10 +19,9 @@ use crate::film::lost_write::LostWrite;
 use raftbox_check::{Breach, claim};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Endpoint, NodeId};
+use raftbox_explain::incident::{IncidentKind, Lifecycle, Stop};
 use raftbox_explain::phrases::node_names;
 use raftbox_explain::phrases::upper;
-use raftbox_explain::situations::{Lifecycle, Stop};
-use raftbox_explain::turning_point::TurningPoint;
 use raftbox_explain::view::band::{Band, Fault};
 use raftbox_explain::view::client::Operation;
 use raftbox_explain::view::entry::Entry;
@@ -64,8 +63,8 @@ impl Writer<'_> {
             self.leader = None;
         }
 
-        // `beats` is the table of major events. For a node that goes down, its tally has the voters that are still up.
-        let more = match self.recording.tables().beats.tally(event) {
+        // For a node that goes down, the tally has the voters that are still up.
+        let more = match self.recording.tables().tallies.at(event) {
             None => String::new(),
             Some(up) if up.nodes.is_empty() => "All voters are down.".into(),
             Some(up) if !up.is_quorum() => {
@@ -75,8 +74,8 @@ impl Writer<'_> {
             Some(_) => "A majority is still up.".into(),
         };
 
-        if let Some((_, stopping_event)) = self.recording.event(event)
-            && let Some(Lifecycle::Stop(Stop::Halt | Stop::Trap)) = Lifecycle::find(&stopping_event)
+        if let Some(incident) = self.recording.tables().incidents.at(event)
+            && let IncidentKind::Lifecycle(Lifecycle::Stops(Stop::Halt | Stop::Trap)) = incident.kind
         {
             let because = "Its code found a state that must not be, or its disk failed. It stops rather than do harm.";
             return urgent_line(format!("S{node} fails"), more, because);
@@ -89,7 +88,7 @@ impl Writer<'_> {
             "Each decision needs a majority of the voters, not all of them. So a cluster works while a minority is \
              down."
         };
-        urgent_line(TurningPoint::Stops(Stop::Crash).clause(Endpoint::Node(node)), more, because)
+        urgent_line(Lifecycle::Stops(Stop::Crash).clause(Endpoint::Node(node)), more, because)
     }
 
     /// A leader appends a write while a split cuts it off from the majority.
@@ -162,7 +161,7 @@ pub(super) fn first_stuck_write<'a>(tables: &'a Tables, band: &Band) -> Option<(
             let (_leader, appended) = entry.first;
 
             // The recording keeps a count of voters for an append only if its leader reaches no majority.
-            let is_cut_off = tables.beats.tally(appended.event).is_some();
+            let is_cut_off = tables.tallies.at(appended.event).is_some();
             if is_cut_off && (band.from.event..first_event).contains(&appended.event) {
                 first = Some((operation, entry));
                 first_event = appended.event;
@@ -175,11 +174,11 @@ pub(super) fn first_stuck_write<'a>(tables: &'a Tables, band: &Band) -> Option<(
 fn pause_line(node: NodeId) -> FilmLine {
     let because = "This happens in real systems: a long garbage collection, a busy host, a laptop that sleeps. The \
                    others can't tell it from a crash.";
-    urgent_line(TurningPoint::Pauses.clause(Endpoint::Node(node)), "It keeps its memory, but does nothing.", because)
+    urgent_line(Lifecycle::Pauses.clause(Endpoint::Node(node)), "It keeps its memory, but does nothing.", because)
 }
 
 fn resume_line(node: NodeId, is_leader: bool) -> FilmLine {
-    let clause = TurningPoint::Resumes.clause(Endpoint::Node(node));
+    let clause = Lifecycle::Resumes.clause(Endpoint::Node(node));
     let because = "A paused server can't know what it missed. It finds out from the first message with a higher term.";
     if is_leader {
         urgent_line(clause, "It still believes that it leads.", because).with_kind(kind::LEADS_ON)
@@ -191,7 +190,7 @@ fn resume_line(node: NodeId, is_leader: bool) -> FilmLine {
 fn restart_line(node: NodeId) -> FilmLine {
     let because = "A server saves its term, its vote and its log before it answers anybody. So a crash costs time, but \
                    no data (paper, figure 2).";
-    urgent_line(TurningPoint::RESTARTS.clause(Endpoint::Node(node)), "It starts from what is on its disk.", because)
+    urgent_line(Lifecycle::RESTARTS.clause(Endpoint::Node(node)), "It starts from what is on its disk.", because)
 }
 
 fn lying_disk_line(node: NodeId) -> FilmLine {

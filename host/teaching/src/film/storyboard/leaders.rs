@@ -8,94 +8,80 @@
 //! because   S2's timer ran out first. ...      the page shows this one on request
 //! ```
 //!
-//! The recording has found these events already, each as a [`Milestone`]. The methods of the [`Writer`] slow the
-//! film down or freeze it for a milestone, and choose its line. The `_line` functions below them have the words.
+//! The recording has found these events already, each as an [`Incident`] or a [`Decision`]. The methods of the
+//! [`Writer`] slow the film down or freeze it, and choose the line. The `_line` functions below them have the words.
 //!
 //! The [`Weight`] of a line says how urgently the film must show it. A [`Tally`] is a set of voters with their
 //! configuration, here the voters that a candidate can reach.
 
 use super::writer::{Writer, screen_time};
 use crate::film::line::{FilmLine, Weight, kind};
-use raftbox_abi::note::{EntryKind, Refusal};
-use raftbox_event::sorted::SharedSort as _;
+use raftbox_abi::note::EntryKind;
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId};
+use raftbox_explain::decision::{Decision, Refused};
+use raftbox_explain::incident::{Campaign, CampaignReason, Incident, IncidentKind, StepDownReason};
 use raftbox_explain::phrases::{self, INSTALLS, names, node_names};
 use raftbox_explain::refusals;
-use raftbox_explain::turning_point::TurningPoint;
-use raftbox_explain::view::EventRef;
-use raftbox_explain::view::message::Shape;
-use raftbox_explain::view::milestone::{Milestone, Reason, What};
 use raftbox_explain::view::tally::Tally;
+use raftbox_observe::members::NodeSet;
 
 /// The number of failed campaigns of a node that are shown in slow motion. A cut-off node never stops trying.
 const SHOWN_ATTEMPTS: u32 = 2;
 /// The minimum time between two failed campaigns that are shown in slow motion.
 const FAILED_CAMPAIGN_GAP: Micros = 2_000_000;
 
-/// A node's attempt to be elected.
-#[derive(Clone, Copy)]
-struct Campaign {
-    candidate: NodeId,
-    started_at: Micros,
-    /// Counts from 1, since the candidate last knew a leader.
-    attempt: u32,
-}
-
 impl Writer<'_> {
-    /// Slows the film down for a milestone, and returns its line if it gets one.
-    pub(super) fn narrate_milestone(&mut self, milestone: &Milestone) -> Option<FilmLine> {
-        let Milestone { moment, node, ref what } = *milestone;
-        match *what {
-            What::Asks {
-                since: timer_set_at, tries: attempt, forced, told_by: old_leader, first: is_pre_vote, ..
-            } => {
-                let reachable = self.recording.tables().beats.tally(moment.event)?;
-                self.show_timeout(timer_set_at, moment.at, attempt, reachable);
+    /// Slows the film down for a step of Raft, and returns its line if it gets one.
+    pub(super) fn narrate_incident(&mut self, incident: &Incident) -> Option<FilmLine> {
+        let Incident { moment, node, .. } = *incident;
+        let tally = self.recording.tables().tallies.at(moment.event);
+        match incident.kind {
+            IncidentKind::Campaigns { campaign, is_pre_vote, reason, timer_set_at, is_forced } => {
+                let reachable = tally?;
+                self.show_timeout(timer_set_at, moment.at, campaign.attempt, reachable);
 
-                if let Some(old_leader) = old_leader {
+                if let CampaignReason::Transfer(old_leader) = reason {
                     return Some(transfer_line(old_leader, node));
                 }
-                if forced {
+                if is_forced {
                     return Some(early_timeout_line(node, reachable));
                 }
-                match attempt {
+                match campaign.attempt {
                     1 => Some(first_attempt_line(node, is_pre_vote, reachable)),
                     2 => Some(second_attempt_line(node, reachable)),
                     _ => None,
                 }
             }
-            What::Leads { since: campaign_start, rival: stale_leader, after: time_without_leader, .. } => {
-                self.slow_down(campaign_start, moment.at, screen_time::VOTES);
+            IncidentKind::Leads { started_at, votes, rival, leaderless_for, .. } => {
+                self.slow_down(started_at, moment.at, screen_time::VOTES);
                 self.freeze(moment.at, screen_time::FREEZE);
                 self.leader = Some(node);
 
-                let more = if let Some(stale_leader) = stale_leader {
+                let more = if let Some(stale_leader) = rival {
                     format!("S{stale_leader} doesn't know it yet.")
-                } else if let Some(time) = time_without_leader {
+                } else if let Some(time) = leaderless_for {
                     format!("The change took {}.", seconds(time))
                 } else {
-                    self.describe_deciding_votes(node, campaign_start, moment.event)?
+                    describe_deciding_votes((votes & tally?.members.voting()) - NodeSet::only(node))
                 };
                 Some(new_leader_line(node, more))
             }
-            What::Denies { candidate, since: started_at, tries: attempt, ref refusal } => {
-                self.narrate_denied_vote(node, Campaign { candidate, started_at, attempt }, refusal, moment)
-            }
-            What::StepsDown(reason) => {
+            IncidentKind::StepsDown { reason, .. } => {
                 self.freeze(moment.at, screen_time::FREEZE / 2);
                 if self.leader == Some(node) {
                     self.leader = None;
                 }
                 Some(step_down_line(node, reason))
             }
-            What::Drops { ref entries, count, committed } => {
-                Some(deletion_line(node, &self.name_deleted_entries(entries, count), committed))
+            IncidentKind::Deletes { first, last, ref first_terms, was_committed } => {
+                Some(deletion_line(node, &self.name_deleted_entries(first, last, first_terms), was_committed))
             }
-            What::Installs { index } => Some(snapshot_line(node, index)),
-            What::Members { ref voters, ref learners, joint } => {
-                Some(member_change_line(node, voters, learners, joint))
+            IncidentKind::Installs { index, .. } => Some(snapshot_line(node, index)),
+            IncidentKind::ChangesMembers { ref voters, ref outgoing, ref learners, .. } => {
+                Some(member_change_line(node, voters, learners, !outgoing.is_empty()))
             }
+            _ => None,
         }
     }
 
@@ -108,62 +94,55 @@ impl Writer<'_> {
         }
     }
 
-    fn narrate_denied_vote(
-        &mut self,
-        voter: NodeId,
-        campaign: Campaign,
-        refusal: &Refusal,
-        moment: EventRef,
-    ) -> Option<FilmLine> {
-        let Campaign { candidate, started_at, attempt } = campaign;
+    /// Slows the film down for a refusal that denies a vote, and returns its line if it gets one.
+    pub(super) fn narrate_denied_vote(&mut self, decision: &Decision, refused: &Refused) -> Option<FilmLine> {
+        let Decision { moment, node: voter, .. } = *decision;
+        let candidate = refused.peer;
+        let Campaign { started_at, attempt, .. } = refused.campaign?;
         let is_repetitive = attempt > SHOWN_ATTEMPTS || started_at < self.next_failed_campaign;
         let wins_anyway = self.winners.contains(&(candidate, started_at));
         if is_repetitive || wins_anyway {
             return None;
         }
 
+        let (more, because) = refusals::caption(voter, candidate, &refused.refusal)?;
         self.next_failed_campaign = moment.at + FAILED_CAMPAIGN_GAP;
         self.slow_down(started_at, moment.at, screen_time::DENIAL);
         self.freeze(moment.at, 2 * screen_time::FREEZE);
 
-        let (more, because) = refusals::caption(voter, candidate, refusal)?;
         let weight = if attempt == 1 { Weight::Must } else { Weight::May };
         Some(FilmLine::new(weight, format!("S{voter} denies S{candidate} its vote."), more, because))
     }
 
-    /// Names the votes that had arrived when a node won in this event. More may be on their way.
-    fn describe_deciding_votes(&self, winner: NodeId, campaign_start: Micros, event: u64) -> Option<String> {
-        let tables = self.recording.tables();
-        let voters = tables.beats.tally(event)?.members.voting();
-        let mut voted = tables.messages.granted(winner, Shape::VoteReply, campaign_start, event);
-        voted.retain(|node| voters.has(*node));
-        voted.shared_sort();
-
-        Some(match &voted[..] {
-            [] => String::new(),
-            [one] => format!("The vote of S{one} was enough."),
-            _ => format!("The votes of {} were enough.", node_names(&voted)),
-        })
-    }
-
-    /// Names `count` deleted entries. `first_entries` has the index and the term of the first few.
-    fn name_deleted_entries(&self, first_entries: &[(u64, u64)], count: u64) -> String {
+    /// Names the deleted entries from `first` to `last`. `first_terms` has the terms of the first few.
+    fn name_deleted_entries(&self, first: u64, last: u64, first_terms: &[u64]) -> String {
         // No-op entries mean nothing to the viewer, so only the others get their names.
         let entries = &self.recording.tables().entries;
         let mut labels = Vec::new();
-        for &(index, term) in first_entries {
+        for (index, &term) in (first..=last).zip(first_terms) {
             if entries.get(index, term).is_none_or(|entry| entry.kind != EntryKind::Noop) {
                 labels.push(entries.label(index, term));
             }
         }
 
+        let count = last - first + 1;
         if labels.is_empty() {
             "an entry".into()
-        } else if count > first_entries.len() as u64 {
+        } else if count > first_terms.len() as u64 {
             format!("{} and {} more", labels.join(", "), count - labels.len() as u64)
         } else {
             names(labels)
         }
+    }
+}
+
+/// Names the other voters whose votes had arrived when a node won. More may be on their way.
+fn describe_deciding_votes(voters: NodeSet) -> String {
+    let voters = Vec::from_iter(voters.iter());
+    match voters[..] {
+        [] => String::new(),
+        [one] => format!("The vote of S{one} was enough."),
+        _ => format!("The votes of {} were enough.", node_names(&voters)),
     }
 }
 
@@ -225,7 +204,7 @@ fn new_leader_line(node: NodeId, more: String) -> FilmLine {
     let because = "A candidate needs the votes of a majority, and each server votes once in a term. So a term has at \
                    most one leader (paper, 5.2).";
     // With the term 0, the clause names no term.
-    let text = TurningPoint::Leads { term: 0 }.clause(format_args!("S{node}")) + ".";
+    let text = phrases::leads(node, 0) + ".";
     FilmLine::new(Weight::Must, text, more, because).with_mark(format!("S{node} leads"))
 }
 
@@ -245,22 +224,22 @@ fn transfer_line(leader: NodeId, node: NodeId) -> FilmLine {
     FilmLine::new(Weight::Must, text, format!("S{node} asks for votes at once."), because)
 }
 
-fn step_down_line(node: NodeId, reason: Reason) -> FilmLine {
+fn step_down_line(node: NodeId, reason: StepDownReason) -> FilmLine {
     let (more, because) = match reason {
-        Reason::Newer => (
+        StepDownReason::NewerTerm => (
             "It discovers a newer term.",
             "The highest term wins. That is how an old leader learns that the others have moved on (paper, 5.1).",
         ),
-        Reason::Alone => (
+        StepDownReason::NoMajority => (
             "It no longer hears a majority.",
             "A leader without a majority can't decide anything. It gives up, so that its clients look for another one \
              (thesis, 6.2).",
         ),
-        Reason::Disk => (
+        StepDownReason::StalledDisk => (
             "Its disk doesn't answer.",
             "A leader that can't save anything only holds the others up, so it lets another one lead.",
         ),
-        Reason::Removed => (
+        StepDownReason::LosesVote | StepDownReason::Resigns | StepDownReason::Irregular => (
             "It is no longer a member.",
             "A leader that removes itself keeps leading until the change is committed. Then it steps down (thesis, \
              4.2.2).",

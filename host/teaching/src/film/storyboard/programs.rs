@@ -40,7 +40,7 @@ impl Writer<'_> {
         }
 
         // The last messages before a violation fly slowly.
-        for violation in self.recording.tables().ticks.violations() {
+        for violation in &self.recording.tables().violations {
             let moment = violation.moment();
             self.slow_down(moment.at.saturating_sub(EXCHANGE_RUN_TIME), moment.at, EXCHANGE_SCREEN_TIME);
             let line = self.wrong_answer(violation).unwrap_or_else(|| self.narrate_violation(violation));

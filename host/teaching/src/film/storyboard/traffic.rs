@@ -15,7 +15,7 @@ impl Writer<'_> {
     /// 100.
     pub(super) fn claim_time_for_messages(&mut self, detail: u64) {
         let tables = self.recording.tables();
-        for (won, since) in tables.beats.elections() {
+        for (won, since) in tables.incidents.elections() {
             for message in tables.messages.sent_between(since, won.moment.at + 1) {
                 if matches!(message.shape(), Shape::PreVote | Shape::PreVoteReply | Shape::Vote | Shape::VoteReply) {
                     self.claim_flight(message, screen_time::MESSAGE);

@@ -75,7 +75,7 @@ impl<'a> Writer<'a> {
             recording,
             server_count: recording.start().shown().count(),
             leader: None,
-            winners: recording.tables().beats.elections().map(|(won, since)| (won.node, since)).collect(),
+            winners: recording.tables().incidents.elections().map(|(won, since)| (won.node, since)).collect(),
             next_failed_campaign: 0,
             lines: Vec::new(),
             claims: Vec::new(),

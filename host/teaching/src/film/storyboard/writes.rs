@@ -83,7 +83,7 @@ impl Writer<'_> {
     /// `detail` goes from 0 to 100, and shortens the gaps between these writes. `ideas` are the suggestions for tips.
     pub(super) fn narrate_writes(&mut self, detail: u64, ideas: Vec<FilmLine>) {
         let tables = self.recording.tables();
-        let election_times = Vec::from_iter(tables.beats.elections().map(|(won, _)| won.moment.at));
+        let election_times = Vec::from_iter(tables.incidents.elections().map(|(won, _)| won.moment.at));
         let operations = in_order(tables.operations.all().collect(), |operation| operation.asked.event);
         let shows_all = operations.len() <= FEW_REQUESTS;
 

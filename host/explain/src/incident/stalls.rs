@@ -1,4 +1,4 @@
-//! Finds stalled disks: a sync takes much longer than the scenario allows. All descriptions of a run use this one rule.
+//! Finds stalled disks: a sync takes much longer than the scenario allows.
 //!
 //! No event says that a disk stalls. Only its answer comes late. For example, syncs may take up to 5 ms, and one begins
 //! at 1.000 s. Without an answer by 1.105 s, the disk has stalled since 1.000 s.
@@ -30,29 +30,29 @@ struct Syncs {
 
 /// The disks of all nodes.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct DiskStalls {
+pub(super) struct DiskStalls {
     /// The longest sync that the scenario allows.
     usual: Micros,
     nodes: Map<NodeId, Syncs>,
 }
 
 impl DiskStalls {
-    pub(crate) fn new(disk: &Disk) -> Self {
+    pub(super) fn new(disk: &Disk) -> Self {
         Self { usual: disk.slowest(), nodes: Map::default() }
     }
 
     /// Returns the time after which a sync has stalled.
-    pub(crate) fn limit(&self) -> Micros {
+    pub(super) fn limit(&self) -> Micros {
         self.usual.saturating_add(PATIENCE)
     }
 
     /// Returns the disks that stall now.
-    pub(crate) fn current(&self) -> impl Iterator<Item = Stall> {
+    pub(super) fn current(&self) -> impl Iterator<Item = Stall> {
         self.nodes.iter().filter_map(|(node, syncs)| Some(Stall { node: *node, since: syncs.stalled_since? }))
     }
 
     /// Lets the time pass until `at`. Returns the disks that have stalled meanwhile.
-    pub(crate) fn advance(&mut self, at: Micros) -> Vec<Stall> {
+    pub(super) fn advance(&mut self, at: Micros) -> Vec<Stall> {
         let limit = self.limit();
         let mut stalls = Vec::new();
         for (node, syncs) in self.nodes.iter_mut() {
@@ -66,7 +66,7 @@ impl DiskStalls {
     }
 
     /// Processes the next event. Returns the stall that it ends: by an answer, or because the node goes down.
-    pub(crate) fn observe(&mut self, observed: &Observed<'_>) -> Option<Stall> {
+    pub(super) fn observe(&mut self, observed: &Observed<'_>) -> Option<Stall> {
         match *observed.event {
             Event::Effect(Effect::Sync { node, sync, .. } | Effect::SyncFile { node, sync, .. }) => {
                 self.nodes.or_default(node).open.insert(sync, observed.moment());

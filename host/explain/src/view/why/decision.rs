@@ -1,17 +1,54 @@
-//! Explains why a node denies a vote, rejects an append or a request, or steps down.
+//! Explains a [`Decision`] of a node: a vote, an append, a commit, a read or a refusal.
 //!
-//! The node reports such a step as a [`Refusal`], with the values that it has compared. This file names the rule, and
-//! makes a row of each value. `7@2` means the entry with index 7 and term 2.
+//! This file names the rule, and makes a row of each value that the rule compares. A [`Refusal`] has its values, and
+//! the others come from the state before the decision. `7@2` means the entry with index 7 and term 2.
 
+use super::commit::with_copies;
 use super::explanation::Why;
 use super::rule;
+use crate::decision::{Decision, DecisionKind, LastEntry, LogOrder};
 use crate::phrases::milliseconds;
-use crate::situations::{LastEntry, LogOrder};
 use crate::view::node::name_or;
-use raftbox_abi::note::Refusal;
+use crate::view::sentence::Scene;
+use raftbox_abi::note::{EntryKind, ReadMode, Refusal, Role};
 
-/// The values that a node compared, and its rule.
-pub(super) fn explain(refusal: &Refusal) -> Why {
+/// The rule behind the decision of an event, with the compared values.
+pub(super) fn explain(scene: &Scene<'_>, decision: &Decision) -> Option<Why> {
+    let before = &scene.before.node(decision.node)?.noted;
+    let leads = before.role == Some(Role::Leader);
+    Some(match decision.kind {
+        DecisionKind::Votes { term, candidate } => {
+            Why::by(rule::PERSISTENT).row("currentTerm", term).row("votedFor", format!("S{candidate}"))
+        }
+        DecisionKind::Appends { index, term, kind } => {
+            let rule = match kind {
+                EntryKind::Noop if leads => rule::LEADER_NOOP,
+                EntryKind::Command | EntryKind::Config if leads => rule::LEADER_APPEND,
+                _ => rule::APPEND_NEW,
+            };
+            Why::by(rule).row("own last index", before.log.last()).row("new entry", format!("{index}@{term}"))
+        }
+        DecisionKind::Commits { index } if leads => {
+            let term = before.log.term(index);
+            let why = Why::by(rule::LEADER_COMMIT)
+                .row("currentTerm", before.term)
+                .row("term of the entry", term)
+                .row("commitIndex before", before.commit);
+            with_copies(why, scene.tables, scene.before, decision.node, index, term)
+        }
+        DecisionKind::Commits { index } => Why::by(rule::COMMIT_FOLLOWER)
+            .row("commitIndex before", before.commit)
+            .row("own last index", before.log.last())
+            .row("commitIndex now", index),
+        DecisionKind::Reads { mode, index } => {
+            let protection = if mode == ReadMode::Local { "nothing: it may miss a write" } else { mode.word() };
+            Why::by(rule::READ).row("made safe by", protection).row("lastApplied", index)
+        }
+        DecisionKind::Refuses(ref refused) => explain_refusal(&refused.refusal),
+    })
+}
+
+fn explain_refusal(refusal: &Refusal) -> Why {
     let entry = |(index, term): (u64, u64)| format!("{index}@{term}");
     let with_terms = |why: Why, mine: u64, theirs: u64, whose: &str| {
         why.row(format!("term of the {whose}"), theirs).row("own term", mine)
