@@ -1,7 +1,7 @@
 //! Tests that aimed faults in clusters of programs hit their target and nothing else: a majority, the leader, a named
 //! file, or the moment of a printed line.
 //!
-//! A *story* is the printed timeline of one run. A *bridge* splits the network into two groups that only one server
+//! A *story* has the main events of one run. A *bridge* splits the network into two groups that only one server
 //! connects. A *pack* is a file with built programs.
 //!
 //! In a command line and its output, `@` stands for the test's temporary folder. The exit code is 0 for a pass, 1 for a

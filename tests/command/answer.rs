@@ -1,7 +1,7 @@
 //! Tests the output of the `raftbox` command without `--verbose`, in a terminal of 80 columns. `tests/system/answer.rs`
 //! tests the commands that depend on their working directory.
 //!
-//! A *story* is the printed timeline of a run, in which `↯` marks a fault and `✗` a failure. A *cause* is a group of
+//! A *story* has the main events of a run, in which `↯` marks a fault and `✗` a failure. A *cause* is a group of
 //! similar failures, and its *account* explains it in a few events.
 //!
 //! A new `Folder` has `guests.toml` (built-in Raft nodes that never elect a leader) and `servers.toml` (a cluster of

@@ -589,9 +589,9 @@ fn a_saved_run_needs_neither_its_programs_nor_their_files() {
     let (said, code) = folder.command("replay @well.run");
     // The title of a replay has the scenario's name, because its file is gone.
     let passed = passed.replacen("with @a.toml,", "with a,", 1);
-    let (timeline, _) = passed.split_once("saved ").unwrap();
+    let (story, _) = passed.split_once("saved ").unwrap();
     let repeated = said.strip_suffix("  ✓ as recorded\n").unwrap_or("another run");
-    assert!(code == 0 && repeated.contains("hello") && timeline.starts_with(repeated), "{said}");
+    assert!(code == 0 && repeated.contains("hello") && story.starts_with(repeated), "{said}");
     let (said, code) = folder.command("replay @failed.run --format json");
     let said: serde_json::Value = serde_json::from_str(&said).unwrap();
     assert_eq!((code, &said["same"], &said["ok"]), (1, &true.into(), &false.into()));

@@ -263,7 +263,7 @@ fn the_story_and_the_film_never_read_their_own_words() {
     let words = [".starts_with(", ".ends_with(", ".strip_prefix(", ".split_once(", ".contains(\"", ".replacen("];
     // Guests describe their messages in a fixed form.
     let readers = [&["host/explain/src/view/message.rs"], &TEACHING_THAT_RUNS[..]].concat();
-    for folder in ["host/teaching/src", "host/explain/src/timeline", "host/explain/src/view"] {
+    for folder in ["host/teaching/src", "host/explain/src/story", "host/explain/src/view"] {
         absent(folder, &words, &readers, "text is made last: read the data of a sentence or a message");
     }
 }

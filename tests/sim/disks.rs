@@ -1,6 +1,6 @@
 //! Tests that the explanations of a run agree with its simulated disks about unsynced writes.
 //!
-//! The *story* (`Timeline`) and the web page (`Recording`) see only the events of a run. They rebuild each disk's
+//! The *story* (`StoryWriter`) and the web page (`Recording`) see only the events of a run. They rebuild each disk's
 //! unsynced writes in an `Unsynced`. The simulator (`World`) has the real disks. At each boot, both must report the
 //! same `Fate`: how many of those writes were saved, torn and lost. Further tests cover swapped, restored and slow
 //! disks.
@@ -9,7 +9,7 @@ use raftbox_check::Verdict;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::{Span, Spans};
 use raftbox_event::{Cause, Event, NodeId};
-use raftbox_explain::timeline::Timeline;
+use raftbox_explain::story::StoryWriter;
 use raftbox_explain::view::Recording;
 use raftbox_observe::unsynced::{Fate, Unsynced, follow};
 use raftbox_scenario::Recurring;
@@ -65,7 +65,7 @@ struct Seen {
 fn compare(header: &Header) -> Seen {
     let mut simulation = Simulation::start(native(), header, Keep::All).unwrap();
     let mut disks = vec![Unsynced::default(); header.plan.scenario.nodes as usize];
-    let mut timeline = Timeline::of(&header.plan.scenario);
+    let mut story = StoryWriter::of(&header.plan.scenario);
     let (mut seen, mut over) = (Seen::default(), false);
     while !over {
         let mut boots: Option<(NodeId, Fate)> = None;
@@ -83,7 +83,7 @@ fn compare(header: &Header) -> Seen {
                     }
                 }
                 follow(&mut disks, |disk| disk, observed.event);
-                timeline.observe(observed);
+                story.observe(observed);
             })
             .unwrap();
         let (seed, event) = (header.plan.seed, simulation.record().trace.events());
@@ -96,7 +96,7 @@ fn compare(header: &Header) -> Seen {
         assert_eq!(fate, real, "seed {seed}, event {event}: S{node}");
         // The story tells of a boot once the node has reported what it found.
         if let Some(entry) =
-            timeline.take().iter().rfind(|entry| entry.text.starts_with(&format!("S{node} restarts with")))
+            story.take().iter().rfind(|entry| entry.text.starts_with(&format!("S{node} restarts with")))
         {
             let (text, words) = (&entry.text, real.words());
             assert!(words.as_ref().is_none_or(|words| text.contains(words)), "seed {seed}, event {event}: {text}");

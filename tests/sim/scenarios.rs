@@ -21,7 +21,7 @@ use goldenscript::{Command, Context};
 use raftbox_check::Verdict;
 use raftbox_event::trace::{Keep, causes};
 use raftbox_explain::event_lines::Text;
-use raftbox_explain::timeline::{Timeline, seconds};
+use raftbox_explain::story::{StoryWriter, seconds};
 use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::expectation::Expectation;
@@ -128,7 +128,7 @@ impl Runner {
         // Run it. An extra instance of the node only turns messages into text.
         let mut describer = engine.node(0)?;
         let mut text = Text::new(|datagram: &[u8]| describer.describe(datagram));
-        let mut story = Timeline::of(&header.plan.scenario);
+        let mut story = StoryWriter::of(&header.plan.scenario);
         let mut simulation = Simulation::start(Rc::clone(&engine), &header, Keep::Causes)?;
         self.lines.clear();
         let lines = &mut self.lines;

@@ -10,7 +10,7 @@ use raftbox_check::Observed;
 use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::units::Span;
 use raftbox_event::{Cause, Effect, Endpoint, Event, Micros};
-use raftbox_explain::timeline::Timeline;
+use raftbox_explain::story::StoryWriter;
 use raftbox_explain::view::client::Outcome;
 use raftbox_explain::view::diagram::Window;
 use raftbox_explain::view::{Recording, View, lane};
@@ -199,16 +199,16 @@ fn values_are_proven_on_every_node_and_agree() {
 }
 
 #[test]
-fn operations_end_as_the_timeline_counts_them() {
+fn operations_end_as_the_story_counts_them() {
     for seed in 0..3 {
         let header = chaos(seed);
         let (recording, trace) = record(&header);
-        let mut timeline = Timeline::of(&header.plan.scenario);
+        let mut story = StoryWriter::of(&header.plan.scenario);
         for (index, (at, event)) in (0..).zip(trace.iter()) {
-            timeline.observe(&Observed { index, at, event: &event, note: None });
+            story.observe(&Observed { index, at, event: &event, note: None });
         }
-        timeline.finish();
-        // The timeline counts neither the opening of sessions nor the last client, which only reads all keys at the
+        story.finish();
+        // The story counts neither the opening of sessions nor the last client, which only reads all keys at the
         // end.
         let (mut done, mut others) = (0, 0);
         for (client, operations) in recording.tables().operations.clients() {
@@ -221,7 +221,7 @@ fn operations_end_as_the_timeline_counts_them() {
                 }
             }
         }
-        let tally = timeline.tally();
+        let tally = story.tally();
         assert_eq!((done, others), (tally.acknowledged, tally.failed + tally.unknown), "seed {seed}");
     }
 }

@@ -43,7 +43,7 @@ pub(crate) use traffic::{Traffic, within};
 
 use crate::account_line::Line;
 use crate::causal_turns::{CausalTurns, Turns};
-use crate::timeline::{Timeline, Topic};
+use crate::story::{StoryWriter, Topic};
 use crate::view;
 use faults::LastingFaults;
 use progress::Progress;
@@ -257,7 +257,7 @@ impl Evidence {
     ) -> Self {
         let scenario = &plan.scenario;
         let mut evidence = Self::before_any_event(scenario);
-        let mut timeline = Timeline::of(scenario);
+        let mut story = StoryWriter::of(scenario);
         let mut files = Files::new(scenario.disk.stale_cache);
 
         // Programs print the history of their operations. For guests, a recorder collects it, but only to explain a
@@ -279,7 +279,7 @@ impl Evidence {
         for (index, (at, event)) in (0..).zip(events) {
             let note = view::note(&event);
             let observed = Observed { index, at, event: &event, note: note.as_ref() };
-            evidence.record_incidents(&observed, &mut timeline);
+            evidence.record_incidents(&observed, &mut story);
             evidence.observe(&observed, breach);
 
             if let Some(checks) = &mut program_checks {
@@ -304,7 +304,7 @@ impl Evidence {
             evidence.wrong_answer_text.clone_from(answer);
         }
         evidence.guest_replies = guest_replies.received;
-        // The timeline writes some sentences late, for example that about a restart.
+        // The story writes some sentences late, for example that about a restart.
         evidence.incidents.sort_by_key(DescribedIncident::event_number);
 
         if let Some(history) = program_checks.as_ref().and_then(Programs::judge_history) {
@@ -324,12 +324,12 @@ impl Evidence {
         evidence
     }
 
-    /// Passes an event to the timeline, and keeps the *incidents*: its sentences about faults and changes of state.
-    fn record_incidents(&mut self, observed: &Observed<'_>, timeline: &mut Timeline) {
-        timeline.observe(observed);
-        self.faults.observe(observed, timeline.incidents());
+    /// Passes an event to the story, and keeps the *incidents*: its sentences about faults and changes of state.
+    fn record_incidents(&mut self, observed: &Observed<'_>, story: &mut StoryWriter) {
+        story.observe(observed);
+        self.faults.observe(observed, story.incidents());
 
-        for incident in timeline.take_sentences().into_iter().filter_map(DescribedIncident::of) {
+        for incident in story.take_sentences().into_iter().filter_map(DescribedIncident::of) {
             // A killed program has an exit code too, but it has not ended by itself.
             if incident.topic == Topic::Exits && self.faults.is_killed(incident.node) {
                 continue;

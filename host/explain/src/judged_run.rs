@@ -15,7 +15,7 @@ use crate::evidence::Evidence;
 use crate::failure::FailureAccount;
 use crate::marks::Tone;
 use crate::phrases::describe_call;
-use crate::timeline::{Entry, Timeline};
+use crate::story::{Entry, StoryWriter};
 use crate::view::narration::Narration;
 use crate::watched_run;
 use raftbox_check::history::Operation;
@@ -116,19 +116,19 @@ impl JudgedRun {
     /// Reads the events of a run of programs.
     #[must_use]
     pub fn from_program_run<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
-        let mut timeline = Timeline::of(&plan.scenario);
+        let mut story = StoryWriter::of(&plan.scenario);
         let mut checks = plan.program_checks();
         for (index, (at, event)) in (0..).zip(events) {
             let observed = Observed { index, at, event: &event, note: None };
-            timeline.observe(&observed);
+            story.observe(&observed);
             checks.observe(&observed);
         }
-        timeline.finish();
+        story.finish();
         checks.finish();
 
-        // The timeline writes some sentences late, so the story needs sorting.
+        // Some sentences come late, so the story needs sorting.
         let mut run = Self::default();
-        let sentences = timeline.take_sentences();
+        let sentences = story.take_sentences();
         run.narration.extend(&sentences);
         run.story = sentences.into_iter().map(|sentence| sentence.entry).collect();
         run.story.sort_by_key(|entry| entry.event);
@@ -166,15 +166,15 @@ impl JudgedRun {
     /// Reads the events of a [watched run](watched_run), which has its result in them.
     #[must_use]
     pub fn from_watched_run<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
-        let mut timeline = Timeline::of(&plan.scenario);
+        let mut story = StoryWriter::of(&plan.scenario);
         let mut last_event = None;
         for (index, (at, event)) in (0..).zip(events) {
             let note = crate::view::note(&event);
-            timeline.observe(&Observed { index, at, event: &event, note: note.as_ref() });
+            story.observe(&Observed { index, at, event: &event, note: note.as_ref() });
             last_event = Some((at, event));
         }
-        timeline.finish();
-        let mut story = timeline.take();
+        story.finish();
+        let mut story = story.take();
         story.sort_by_key(|entry| entry.event);
 
         // The result has at most one failure. That comes first, and all other checked properties have held.

@@ -1,6 +1,6 @@
 //! The words for operations, replies, roles, clocks and members.
 //!
-//! Every description of a run uses them: event lines, sentences, the timeline and the views. So one thing has the same
+//! Every description of a run uses them: event lines, sentences, the story and the views. So one thing has the same
 //! words everywhere. Each function only formats its arguments.
 //!
 //! `S2` is a server and `C1` a client. The IDs of nodes start at 1, so 0 means "none". A log entry is `index@term`.

@@ -1,9 +1,9 @@
 //! Collects what `raftbox` prints about a run, event by event, so that it can print while the run continues.
 //!
-//! The main part is the *story*, a sentence for each important event, which the [`Timeline`] writes. A *note* is an
+//! The main part is the *story*, a sentence for each important event, which the [`StoryWriter`] writes. A *note* is an
 //! event in which a node reports a step of Raft. The kinds of notes decide which properties can be checked.
 
-use crate::timeline::{Entry, Timeline};
+use crate::story::{Entry, StoryWriter};
 use raftbox_check::needs::NoteKinds;
 use raftbox_event::{Cause, Effect, Event, EventNumber, NodeId};
 use raftbox_observe::Observed;
@@ -13,7 +13,7 @@ use raftbox_scenario::Scenario;
 #[derive(Clone, Debug)]
 pub struct Summary {
     /// The story, with the state of the nodes and the outcomes of operations.
-    pub timeline: Timeline,
+    pub story: StoryWriter,
     /// The sentences that the caller has not taken yet, each with the number of the event that completed it.
     pub entries: Vec<(EventNumber, Entry)>,
     /// The main events so far, in a few words each.
@@ -51,7 +51,7 @@ impl Summary {
     #[must_use]
     pub fn keeping(scenario: &Scenario, kept: KeptStory) -> Self {
         Self {
-            timeline: Timeline::of(scenario),
+            story: StoryWriter::of(scenario),
             entries: Vec::new(),
             outline: Vec::new(),
             notes: NoteKinds::default(),
@@ -65,7 +65,7 @@ impl Summary {
     /// Processes the next event.
     pub fn observe(&mut self, observed: &Observed<'_>) {
         self.event = observed.number();
-        self.timeline.observe(observed);
+        self.story.observe(observed);
         self.notes.observe(observed);
         match observed.event {
             // Each cause, an input to a node, is one step. But `Decide` injects a fault into the current one.
@@ -81,18 +81,18 @@ impl Summary {
 
     /// Processes a line that a node logged right after the current event.
     pub fn log(&mut self, node: NodeId, level: u32, line: &str) {
-        self.timeline.log(node, level, line);
+        self.story.log(node, level, line);
         self.take_entries();
     }
 
     /// Adds the last sentences at the end of the run.
     pub fn finish(&mut self) {
-        self.timeline.finish();
+        self.story.finish();
         self.take_entries();
     }
 
     fn take_entries(&mut self) {
-        for sentence in self.timeline.take_sentences() {
+        for sentence in self.story.take_sentences() {
             match self.kept {
                 KeptStory::Nothing => {}
                 KeptStory::Outline => self.outline.extend(sentence.in_outline()),

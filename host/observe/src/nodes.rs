@@ -1,6 +1,6 @@
 //! The Raft state of each node after an event: its role, term, log and commit index.
 //!
-//! [`Nodes`] is a fold over the events of a run. The timeline of a run uses it, and `raftbox` prints it as a table at
+//! [`Nodes`] is a fold over the events of a run. The story of a run uses it, and `raftbox` prints it as a table at
 //! the end. A *guest*, a node written for raftbox, reports each change of its state in a [note](raftbox_abi::note). A
 //! *program*, an ordinary server, can report [facts] instead: lines of text in a fixed format. Without either, only the
 //! boots and crashes of a node are known.

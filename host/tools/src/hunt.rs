@@ -26,7 +26,7 @@ use raftbox_check::{Ruling, Status};
 use raftbox_event::trace::{self, Digest, Keep};
 use raftbox_event::{Decoder, Event, Micros};
 use raftbox_explain::event_lines::Text;
-use raftbox_explain::timeline::{Timeline, seconds, with_violations};
+use raftbox_explain::story::{StoryWriter, seconds, with_violations};
 use raftbox_explain::view::note;
 use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::expectation::Expectation;
@@ -150,24 +150,24 @@ fn final_outcome<E: Engine<Turn>>(
     Outcome { tally, ..Outcome::from_rulings(header, record, &rulings, Some(&script.expectations.results)) }
 }
 
-/// Returns the timeline of a run, like `raftbox run`.
+/// Returns the story of a run, like `raftbox run`.
 pub fn story<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<String, Abort> {
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
-    let mut timeline = Timeline::of(&header.plan.scenario);
+    let mut story = StoryWriter::of(&header.plan.scenario);
     let mut entries = Vec::new();
     while simulation.step_with_log(|observed, log_lines| {
-        timeline.observe(observed);
+        story.observe(observed);
         for line in log_lines {
-            timeline.log(line.node, line.level, &line.line);
+            story.log(line.node, line.level, &line.line);
         }
-        entries.extend(timeline.take().into_iter().map(|entry| (observed.number(), entry)));
+        entries.extend(story.take().into_iter().map(|entry| (observed.number(), entry)));
     })? {}
 
-    timeline.finish();
+    story.finish();
     let record = simulation.record();
     let last = EventRef { event: record.trace.events().saturating_sub(1), at: record.trace.at() };
     let rulings = record.rulings();
-    entries.extend(timeline.take().into_iter().map(|entry| (last.number(), entry)));
+    entries.extend(story.take().into_iter().map(|entry| (last.number(), entry)));
 
     let mut story = String::new();
     for entry in with_violations(entries, &record.checkers, &rulings, last) {

@@ -187,13 +187,13 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Prints the timeline of the seed that `RAFTBOX_SEED` selects, if that is set.
+    /// Prints the story of the seed that `RAFTBOX_SEED` selects, if that is set.
     fn print_selected_seed(&self) -> Result<(), Error> {
         if let Some(seed) = variables::read_number(variables::SEED)?
             && let Ok(subject) = &self.subject
         {
-            let timeline = bug::catch_in(Some(seed), || (subject.describe_run)(seed))?;
-            println!("{timeline}");
+            let story = bug::catch_in(Some(seed), || (subject.describe_run)(seed))?;
+            println!("{story}");
         }
         Ok(())
     }

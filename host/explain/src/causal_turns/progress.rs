@@ -11,7 +11,7 @@
 
 use super::clue_tracer::ClueTracer;
 use super::turns::{Act, Action, NO_PEER};
-use crate::timeline::seconds;
+use crate::story::seconds;
 use raftbox_abi::note::{Body, Role};
 use raftbox_check::duties::MissedDuty;
 use raftbox_event::{Endpoint, NodeId};

@@ -19,7 +19,7 @@ use crate::phrases::{
     Describe, appends, becomes, commits, describe_members, describe_request, describe_rpc, installs, names, removes,
     reply, shortened, takes_snapshot, votes_for,
 };
-use crate::timeline::seconds;
+use crate::story::seconds;
 use raftbox_abi::note::Body;
 use raftbox_event::{Endpoint, EventNumber};
 

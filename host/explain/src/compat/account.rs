@@ -6,7 +6,7 @@
 
 use crate::evidence::Evidence;
 use crate::judged_run::{JudgedRun, Printed};
-use crate::timeline::Entry;
+use crate::story::Entry;
 use crate::view::Recording;
 use crate::view::narration::Narration;
 use raftbox_check::{Contradiction, Ruling, Verdict};

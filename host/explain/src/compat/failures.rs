@@ -6,7 +6,7 @@
 
 use crate::evidence::Evidence;
 use crate::failure::FailureAccount;
-use crate::timeline::{self, Entry};
+use crate::story::{self, Entry};
 use raftbox_check::{Breach, Checkers, Ruling, Verdict};
 use raftbox_event::{Event, EventNumber, Micros};
 use raftbox_observe::EventRef;
@@ -37,7 +37,7 @@ pub fn with_violations(
     end: (u64, Micros),
 ) -> Vec<Entry> {
     let entries = entries.into_iter().map(|(event, entry)| (EventNumber::new(event), entry)).collect();
-    timeline::with_violations(entries, checkers, &Ruling::from_released(verdicts), EventRef { event: end.0, at: end.1 })
+    story::with_violations(entries, checkers, &Ruling::from_released(verdicts), EventRef { event: end.0, at: end.1 })
 }
 
 impl Evidence {

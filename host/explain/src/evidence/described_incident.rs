@@ -6,7 +6,7 @@
 
 use crate::account_line::{LABEL_MAX, Line};
 use crate::phrases::shortened;
-use crate::timeline::{Entry, Sentence, Topic};
+use crate::story::{Entry, Sentence, Topic};
 use raftbox_event::{EventNumber, NodeId};
 use raftbox_observe::EventRef;
 

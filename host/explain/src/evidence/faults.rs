@@ -9,7 +9,7 @@
 use super::DescribedIncident;
 use crate::incident::{Incident, IncidentKind, Lifecycle, Stop};
 use crate::phrases::{cut_links, node_names};
-use crate::timeline::Topic;
+use crate::story::Topic;
 use raftbox_event::{Cause, DiskFault, Event, EventNumber, Lever, MoveStage, NodeId, Operation, Signal, Work};
 use raftbox_observe::Observed;
 use raftbox_observe::links::{Cuts, Link};

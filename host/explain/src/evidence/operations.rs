@@ -19,7 +19,7 @@ use super::{Details, Evidence};
 use crate::account_line::{ActionKind, Line};
 use crate::evidence::{Category, DescribedIncident};
 use crate::phrases::{describe_call, node_names, ordinal};
-use crate::timeline::{Topic, seconds};
+use crate::story::{Topic, seconds};
 use raftbox_check::Contradiction;
 use raftbox_event::{Endpoint, EventNumber, NodeId, Signal, is_server, names};
 use std::collections::{BTreeMap, BTreeSet};

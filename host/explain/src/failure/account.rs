@@ -10,7 +10,7 @@
 //! The comments on the fields of [`FailureAccount`] are also the manual's reference of its JSON.
 
 use crate::account_line::{LABEL_MAX, Lane, Line};
-use crate::timeline::seconds;
+use crate::story::seconds;
 use raftbox_check::duties::MissedDuty;
 use raftbox_check::{Breach, BreachKind, STATE_MACHINE_SAFETY, is_seen_by_clients};
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, abridged, printable};

@@ -14,7 +14,7 @@
 use super::account::FailureAccount;
 use super::text::Length;
 use crate::account_line::{Excerpt, Line};
-use crate::timeline::{FAULT, seconds};
+use crate::story::{FAULT, seconds};
 use raftbox_check::BreachKind;
 
 /// The role of a row, which decides its colour, and whether a full screen can do without it.

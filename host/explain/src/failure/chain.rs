@@ -13,7 +13,7 @@ use crate::account_line::{ActionKind, Lane, Line};
 use crate::evidence::{Category, DescribedIncident};
 use crate::evidence::{Evidence, Output, TimedOperation, within};
 use crate::phrases::{clock, shortened};
-use crate::timeline::{Topic, seconds};
+use crate::story::{Topic, seconds};
 use raftbox_check::programs::entry_in;
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId};
 use raftbox_observe::EventRef;

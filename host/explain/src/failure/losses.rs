@@ -17,7 +17,7 @@ use super::account::{Phase, Span};
 use super::chain::Chain;
 use crate::account_line::{ActionKind, Lane, Line};
 use crate::evidence::{Evidence, Write};
-use crate::timeline::seconds;
+use crate::story::seconds;
 use raftbox_event::{EventNumber, Micros, NodeId};
 use raftbox_observe::EventRef;
 use raftbox_observe::files::{ChangeKind, FileChange, Restart};

@@ -6,7 +6,7 @@
 
 use super::account::FailureAccount;
 use crate::account_line::{Excerpt, Line};
-use crate::timeline::seconds;
+use crate::story::seconds;
 
 /// The start of each report.
 pub const REPORT_MARK: &str = "<!-- raftbox -->";

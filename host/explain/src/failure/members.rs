@@ -8,7 +8,7 @@ use super::snapshots;
 use crate::account_line::Line;
 use crate::evidence::Category;
 use crate::phrases::node_names;
-use crate::timeline::Topic;
+use crate::story::Topic;
 use raftbox_event::{EventNumber, NodeId};
 
 /// The most machines of a violation whose own changes are shown.

@@ -8,7 +8,7 @@ use super::quotation::gist;
 use crate::account_line::{ActionKind, Line};
 use crate::evidence::Output;
 use crate::phrases::node_names;
-use crate::timeline::seconds;
+use crate::story::seconds;
 use raftbox_event::{EventNumber, NodeId};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

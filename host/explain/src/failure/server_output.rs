@@ -12,7 +12,7 @@ use super::chain::{Chain, quote_output};
 use super::snapshots;
 use crate::account_line::{ActionKind, Line};
 use crate::evidence::{Category, DescribedIncident};
-use crate::timeline::Topic;
+use crate::story::Topic;
 use raftbox_check::{Breach, Clue, assertions};
 use raftbox_event::{EventNumber, NodeId};
 use std::ops::Range;

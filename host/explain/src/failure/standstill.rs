@@ -12,7 +12,7 @@ use super::{repeated_errors, snapshots};
 use crate::account_line::{ActionKind, Line};
 use crate::evidence::{Category, DescribedIncident};
 use crate::phrases::node_names;
-use crate::timeline::{Topic, seconds};
+use crate::story::{Topic, seconds};
 use raftbox_check::reasons::begins_crash;
 use raftbox_check::{Breach, Clue};
 use raftbox_event::{EventNumber, NodeId, Signal};

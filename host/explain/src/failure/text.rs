@@ -9,7 +9,7 @@
 
 use super::account::{FailureAccount, LabHints};
 use crate::account_line::Line;
-use crate::timeline::seconds;
+use crate::story::seconds;
 use std::fmt;
 
 /// The most stacks of waiting threads in a text.

@@ -12,7 +12,7 @@ use super::account::{Samples, Wait};
 use super::source::FRAMES_MAX;
 use crate::account_line::calls;
 use crate::phrases::node_names;
-use crate::timeline::seconds;
+use crate::story::seconds;
 use raftbox_event::{NodeId, printable};
 use raftbox_observe::source::{Sources, Waiter};
 

@@ -15,7 +15,7 @@
 use crate::incident::{Lifecycle, Stop};
 use crate::marks::Tone;
 use crate::phrases::upper;
-use crate::timeline::{Details, Entry, Sentence, Topic};
+use crate::story::{Details, Entry, Sentence, Topic};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Endpoint, names, printable};
 use raftbox_observe::EventRef;

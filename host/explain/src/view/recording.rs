@@ -20,7 +20,7 @@ use super::sentence::Scene;
 use super::why::{self, Why};
 use super::{EventRef, Seen, Tables, View, in_order, lane, note};
 use crate::judged_run::{JudgedRun, Printed};
-use crate::timeline::{Entry, Timeline};
+use crate::story::{Entry, StoryWriter};
 use raftbox_check::Ruling;
 use raftbox_event::codec::Malformed;
 use raftbox_event::sorted::SharedSort as _;
@@ -61,9 +61,9 @@ pub struct Recording {
     /// The number of events between two kept views.
     spacing: u64,
     tables: Tables,
-    /// Writes the story. The build for the browser has no timeline, to stay small; it gets the story from a
+    /// Writes the story. The build for the browser has no writer, to stay small; it gets the story from a
     /// [`JudgedRun`].
-    timeline: Option<Timeline>,
+    story_writer: Option<StoryWriter>,
     story: Vec<Entry>,
     /// The story as captions for the replay, if the nodes are ordinary servers.
     narration: Narration,
@@ -83,7 +83,7 @@ impl Recording {
             views: Vec::new(),
             spacing: SEEK_INTERVAL,
             tables: Tables::of(scenario),
-            timeline: if cfg!(target_family = "wasm") { None } else { Some(Timeline::of(scenario)) },
+            story_writer: if cfg!(target_family = "wasm") { None } else { Some(StoryWriter::of(scenario)) },
             story: Vec::new(),
             narration: Narration::default(),
         }
@@ -149,8 +149,8 @@ impl Recording {
             let seen = Seen { observed, moot };
             self.tables.observe(&seen, &self.last, describe);
             self.last.observe(&seen, &self.tables.entries);
-            if let Some(timeline) = self.timeline() {
-                timeline.observe(&observed);
+            if let Some(writer) = self.story_writer() {
+                writer.observe(&observed);
             }
 
             self.events += 1;
@@ -171,20 +171,20 @@ impl Recording {
 
     /// Completes the story. Call it once, at the end of the run.
     pub fn finish(&mut self) {
-        if let Some(timeline) = self.timeline() {
-            timeline.finish();
+        if let Some(writer) = self.story_writer() {
+            writer.finish();
         }
         self.extend_story();
     }
 
-    /// Returns the timeline. The constant condition lets the compiler leave its code out of the build for the browser.
-    fn timeline(&mut self) -> Option<&mut Timeline> {
-        if cfg!(target_family = "wasm") { None } else { self.timeline.as_mut() }
+    /// Returns the writer. The constant condition lets the compiler leave its code out of the build for the browser.
+    fn story_writer(&mut self) -> Option<&mut StoryWriter> {
+        if cfg!(target_family = "wasm") { None } else { self.story_writer.as_mut() }
     }
 
-    /// Moves the new sentences of the timeline to the story.
+    /// Moves the new sentences of the writer to the story.
     fn extend_story(&mut self) {
-        let Some(new) = self.timeline().map(Timeline::take_sentences) else { return };
+        let Some(new) = self.story_writer().map(StoryWriter::take_sentences) else { return };
         if self.tables.programs.is_some() {
             self.narration.extend(&new);
         }

@@ -17,7 +17,7 @@ use crate::phrases::{
 };
 use crate::phrases::{installs, role, steps_down};
 use crate::refusals::refusal;
-use crate::timeline::{Entry, dropped, seconds};
+use crate::story::{Entry, dropped, seconds};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, PropertyKind, Role};

@@ -1,6 +1,6 @@
 //! The flags that choose the format of the output, and how much of a single run it has.
 //!
-//! The *timeline* has the main events of a run in sentences. The *account* of a failure lists the few events that led
+//! The *story* has the main events of a run in sentences. The *account* of a failure lists the few events that led
 //! to it. The *brief* text, which is the default, shortens both to fit one screen.
 
 use super::event_filter::Filter;
@@ -10,10 +10,10 @@ use clap::ValueEnum;
 /// The options that choose how much of a single run is printed.
 #[derive(clap::Args, Debug)]
 pub(crate) struct OutputOptions {
-    /// Print every event and log line, one per line, instead of the timeline and the account
+    /// Print every event and log line, one per line, instead of the story and the account
     #[arg(long, conflicts_with = "quiet", help_heading = "Output")]
     pub(crate) events: bool,
-    /// Omit the timeline, the table of nodes and the account of a failure
+    /// Omit the story, the table of nodes and the account of a failure
     #[arg(long, short, help_heading = "Output")]
     pub(crate) quiet: bool,
     #[arg(long, short, help = VERBOSE, help_heading = "Output")]
@@ -30,7 +30,7 @@ impl OutputOptions {
         self.format.is_text() && !self.verbose && !self.lists_events()
     }
 
-    /// Whether the command prints events instead of the timeline.
+    /// Whether the command prints events instead of the story.
     pub(crate) fn lists_events(&self) -> bool {
         self.events || self.filter.is_given()
     }
@@ -40,8 +40,8 @@ impl OutputOptions {
         !self.quiet && !self.lists_events()
     }
 
-    /// Whether the command prints the timeline.
-    pub(crate) fn has_timeline(&self) -> bool {
+    /// Whether the command prints the story.
+    pub(crate) fn has_story(&self) -> bool {
         self.has_text() && !self.lists_events()
     }
 

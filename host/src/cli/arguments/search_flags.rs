@@ -41,10 +41,10 @@ pub(crate) struct SearchFlags {
     #[command(flatten)]
     measuring: Measuring,
 
-    /// Print every event and log line of a single seed, instead of the timeline and the account
+    /// Print every event and log line of a single seed, instead of the story and the account
     #[arg(long, conflicts_with = "quiet", help_heading = "Output")]
     events: bool,
-    /// Print only the failures and the result. A single run that fails keeps its timeline
+    /// Print only the failures and the result. A single run that fails keeps its story
     #[arg(long, short, help_heading = "Output")]
     quiet: bool,
     #[command(flatten)]

@@ -13,7 +13,7 @@ use crate::cli::results::account::SeedAccount;
 use crate::cli::results::opened_link::OpenedLink;
 use crate::cli::results::report::Report;
 use raftbox_check::{LibraryBug, Ruling, Verdict};
-use raftbox_explain::timeline::Tally;
+use raftbox_explain::story::Tally;
 use raftbox_scenario::expectation::{Expectation, Expectations};
 use raftbox_scenario::judgement;
 use raftbox_scenario::plan::Plan;
@@ -131,7 +131,7 @@ pub(crate) struct Replayed {
 /// Returns the fields that all runs have. The command adds its own.
 pub(crate) fn run(report: &Report<'_>, accounts: &[SeedAccount], conclusion: Conclusion) -> Run {
     let Plan { scenario, seed, .. } = &report.header.plan;
-    let Tally { acknowledged, failed, unknown } = report.summary.timeline.tally();
+    let Tally { acknowledged, failed, unknown } = report.summary.story.tally();
     Run {
         ok: conclusion == Conclusion::Pass,
         result: conclusion,

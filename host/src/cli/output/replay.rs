@@ -20,7 +20,7 @@ use raftbox_tools::search::Conclusion;
 use std::io::{self, Write};
 use std::path::Path;
 
-/// Prints the part of the text between the timeline and the digest.
+/// Prints the part of the text between the story and the digest.
 pub(crate) fn print_report(
     report: &Report<'_>,
     accounts: &[SeedAccount],

@@ -5,7 +5,7 @@ use crate::Error;
 use crate::cli::results::report::NodeState;
 use crate::environment::Environment;
 use raftbox_explain::event_lines::printable;
-use raftbox_explain::timeline::seconds;
+use raftbox_explain::story::seconds;
 use serde_json::{Value, json};
 use std::io::Write;
 

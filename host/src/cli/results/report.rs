@@ -36,7 +36,7 @@ pub(crate) struct Report<'a> {
     pub(crate) turns: u64,
     pub(crate) wall_us: u64,
     pub(crate) rulings: Vec<Ruling>,
-    /// The timeline, and the last state of each node.
+    /// The story, and the last state of each node.
     pub(crate) summary: Summary,
     /// The counts of faults and progress, which a search sums up over its seeds.
     pub(crate) counts: tally::Tally,
@@ -123,7 +123,7 @@ impl Report<'_> {
     pub(crate) fn check_settings_accepted(&self) -> Result<(), Error> {
         let halted_at_boot = |node: &Node| node.state == Power::Halted && node.durable == 0 && node.term == 0;
         if let Some(reason) = &self.summary.halted
-            && self.summary.timeline.nodes().iter().all(|(_, node)| halted_at_boot(node))
+            && self.summary.story.nodes().iter().all(|(_, node)| halted_at_boot(node))
         {
             return Err(Built::rejected_settings_error(reason));
         }

@@ -39,15 +39,14 @@ pub(crate) fn run_and_print_seed(
 ) -> Result<PrintedRun, Error> {
     let header = &built.header(seed);
 
-    // A quiet run prints its timeline only if it fails, so that text waits in a buffer.
-    let mut buffered_timeline = Vec::new();
-    let timeline_out: &mut dyn Write = if is_quiet { &mut buffered_timeline } else { &mut *out };
-    let watch =
-        Watch::new(built.nodes.guests(), header, output, explainer.environment, timeline_out).named(&built.name);
+    // A quiet run prints its story only if it fails, so that text waits in a buffer.
+    let mut buffered_story = Vec::new();
+    let story_out: &mut dyn Write = if is_quiet { &mut buffered_story } else { &mut *out };
+    let watch = Watch::new(built.nodes.guests(), header, output, explainer.environment, story_out).named(&built.name);
     let mut report = watch.run(explainer.nodes.engine()?, &header.bytes(), Keep::Nothing)?;
     report.require_scope_of(built);
     if !report.is_pass() {
-        out.write_all(&buffered_timeline)?;
+        out.write_all(&buffered_story)?;
     } else if is_quiet {
         // A quiet pass prints no events. Without this, the short text would still print its outline of the run.
         report.summary.outline.clear();

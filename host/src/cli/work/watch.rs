@@ -1,6 +1,6 @@
-//! Drives one run, prints its timeline or its events while it runs, and collects the data for its [`Report`].
+//! Drives one run, prints its story or its events while it runs, and collects the data for its [`Report`].
 //!
-//! The *timeline* has an entry for each notable change, such as an election or a crash. Only `--verbose` prints it
+//! The *story* has an entry for each notable change, such as an election or a crash. Only `--verbose` prints it
 //! here. The short text keeps an *outline* of it, which is printed after the run. `--events` lists each event instead.
 //!
 //! `run` calls [`Watch::run`]. `replay` calls its three parts: `print_title`, one of the sources of events (`run_plan`,
@@ -20,8 +20,8 @@ use crate::{Error, cluster};
 use raftbox_event::EventNumber;
 use raftbox_event::trace::{self, Keep};
 use raftbox_explain::event_lines::{Line, Text};
+use raftbox_explain::story::{Entry, with_violations};
 use raftbox_explain::summary::{KeptStory, Summary};
-use raftbox_explain::timeline::{Entry, with_violations};
 use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Engine, Node as _};
@@ -60,7 +60,7 @@ pub(crate) struct Watch<'a, 'h> {
     pub(crate) output: &'a OutputOptions,
     pub(crate) environment: &'a Environment,
     pub(crate) out: &'a mut dyn Write,
-    /// Builds the timeline. Its `entries` wait there until they are printed.
+    /// Builds the story. Its `entries` wait there until they are printed.
     summary: Summary,
     started: Instant,
     /// The number of events so far, if the user asked for them as JSON.
@@ -90,7 +90,7 @@ impl<'a, 'h> Watch<'a, 'h> {
         environment: &'a Environment,
         out: &'a mut dyn Write,
     ) -> Self {
-        let kept = if !output.has_timeline() {
+        let kept = if !output.has_story() {
             KeptStory::Nothing
         } else if output.is_brief() {
             KeptStory::Outline
@@ -297,8 +297,8 @@ impl<'a, 'h> Watch<'a, 'h> {
         }
     }
 
-    fn prints_whole_timeline(&self) -> bool {
-        self.output.has_timeline() && !self.output.is_brief()
+    fn prints_whole_story(&self) -> bool {
+        self.output.has_story() && !self.output.is_brief()
     }
 
     fn print_waiting_entries(&mut self) {
@@ -308,7 +308,7 @@ impl<'a, 'h> Watch<'a, 'h> {
     }
 
     fn print_entry(&mut self, entry: &Entry) {
-        if self.prints_whole_timeline()
+        if self.prints_whole_story()
             && let Err(error) = text::story::print_entry(entry, self.environment, self.out)
         {
             self.write_error.get_or_insert(error);
@@ -322,7 +322,7 @@ impl<'a, 'h> Watch<'a, 'h> {
         }
     }
 
-    /// Judges the run, prints the rest of its timeline, and returns its report.
+    /// Judges the run, prints the rest of its story, and returns its report.
     pub(crate) fn finish(mut self, FinishedRun { record, turns }: FinishedRun) -> Result<Report<'h>, Error> {
         let rulings = record.rulings();
         let wall_us = u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX);
@@ -336,8 +336,8 @@ impl<'a, 'h> Watch<'a, 'h> {
             self.print_entry(&entry);
         }
 
-        let hidden_lines = self.summary.timeline.hidden_lines();
-        if hidden_lines > 0 && self.has_own_guest && self.prints_whole_timeline() {
+        let hidden_lines = self.summary.story.hidden_lines();
+        if hidden_lines > 0 && self.has_own_guest && self.prints_whole_story() {
             text::story::print_hidden_line_count(hidden_lines, self.out)?;
         }
         self.take_write_error()?;

@@ -19,7 +19,7 @@ use raftbox_event::trace::Keep;
 use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId};
 use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::{FailureAccount, Line};
-use raftbox_explain::timeline::Timeline;
+use raftbox_explain::story::StoryWriter;
 use raftbox_observe::nodes::{Node, Nodes};
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::Engine;
@@ -332,7 +332,7 @@ fn without_details(text: &str) -> String {
     text
 }
 
-/// Checks one line. `story` has the sentences of the run's timeline, each with the number of its event.
+/// Checks one line. `story` has the sentences of the run's story, each with the number of its event.
 fn check(run: &Run<'_>, story: &[(u64, String)], Line { event, at, text, .. }: &Line) -> Result<(), String> {
     let index = usize::try_from(*event).map_err(|error| error.to_string())?;
     // A turn begins with a cause, which is an input from the simulator. Only `Decide` happens inside a turn.
@@ -343,7 +343,7 @@ fn check(run: &Run<'_>, story: &[(u64, String)], Line { event, at, text, .. }: &
     let (event_time, line_event) = &run.events[index];
     let node = line_event.node().filter(|_| event_time == at).ok_or("its event has no node, or another time")?;
 
-    // A line begins with the timeline's sentence for its event, or with the name of its node.
+    // A line begins with the story's sentence for its event, or with the name of its node.
     let sentence = story.iter().filter(|(own, _)| own == event).find_map(|(_, sentence)| text.strip_prefix(sentence));
     let rest = sentence.or_else(|| text.strip_prefix(&format!("S{node} "))).ok_or("its event is of another node")?;
 
@@ -374,11 +374,11 @@ pub fn true_account<E: Engine<Turn>>(
     change: impl FnOnce(&mut FailureAccount),
 ) -> Result<FailureAccount, String> {
     let mut simulation = Simulation::start(engine, header, Keep::All).map_err(|abort| abort.to_string())?;
-    let mut timeline = Timeline::of(&header.plan.scenario);
+    let mut story = StoryWriter::of(&header.plan.scenario);
     while simulation.record().checkers.first_breach().is_none()
-        && simulation.step(|observed| timeline.observe(observed)).map_err(|abort| abort.to_string())?
+        && simulation.step(|observed| story.observe(observed)).map_err(|abort| abort.to_string())?
     {}
-    let story = Vec::from_iter(timeline.take().into_iter().map(|entry| (entry.event, entry.text)));
+    let story = Vec::from_iter(story.take().into_iter().map(|entry| (entry.event, entry.text)));
 
     // Build the account as the `raftbox` command does. A breach is a violation.
     let record = simulation.record();

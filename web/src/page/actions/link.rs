@@ -5,7 +5,7 @@ use crate::page::list::keyed;
 use crate::page::state::{Page, Selected, branches};
 use leptos::prelude::*;
 use raftbox_event::{Endpoint, NodeId};
-use raftbox_explain::timeline::seconds;
+use raftbox_explain::story::seconds;
 use raftbox_explain::view::picture::Flight;
 use raftbox_scenario::step::{Act, Mail};
 

@@ -5,7 +5,7 @@ use crate::page::stage::in_flight;
 use crate::page::state::{Page, session};
 use leptos::prelude::*;
 use raftbox_event::MessageName;
-use raftbox_explain::timeline::seconds;
+use raftbox_explain::story::seconds;
 use raftbox_scenario::step::{Act, Mail};
 
 /// Says when a message arrives or is lost. Returns `None` if it is not in flight at the shown time.

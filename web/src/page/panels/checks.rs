@@ -6,7 +6,7 @@ use crate::page::inspector::{WHOLE_RUN, container};
 use crate::page::state::{Page, page, session};
 use leptos::prelude::*;
 use raftbox_check::{Ruling, Status, claim};
-use raftbox_explain::timeline::seconds;
+use raftbox_explain::story::seconds;
 use raftbox_scenario::expectation::Expectations;
 
 /// Shows one property: its claim in words, and below it the name and the details of the result.

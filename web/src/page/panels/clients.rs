@@ -25,7 +25,7 @@ use raftbox_check::Contradiction;
 use raftbox_event::Micros;
 use raftbox_explain::event_lines::read_mode;
 use raftbox_explain::judged_run::Printed;
-use raftbox_explain::timeline::seconds;
+use raftbox_explain::story::seconds;
 use raftbox_explain::view::band::Band;
 use raftbox_explain::view::client::{Operation, Operations, Outcome};
 use raftbox_explain::view::in_order;

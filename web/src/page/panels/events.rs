@@ -8,7 +8,7 @@ use crate::page::state::session::{self, Session};
 use crate::page::state::{Page, page};
 use leptos::prelude::*;
 use raftbox_event::Endpoint;
-use raftbox_explain::timeline::{Entry, seconds};
+use raftbox_explain::story::{Entry, seconds};
 use raftbox_explain::view::lane;
 use std::time::Duration;
 

@@ -7,7 +7,7 @@ use crate::page::list::keyed;
 use crate::page::state::{Page, page};
 use leptos::prelude::*;
 use raftbox_event::Micros;
-use raftbox_explain::timeline::seconds;
+use raftbox_explain::story::seconds;
 use raftbox_teaching::film::line::Weight;
 
 /// A long story is rendered in chunks of this number of sentences, around the shown moment.

@@ -10,7 +10,7 @@ use crate::page::state::beside::{self, Divergence, Other};
 use crate::page::state::branches::{self, BranchInfo};
 use crate::page::state::{page, session};
 use leptos::prelude::*;
-use raftbox_explain::timeline::seconds;
+use raftbox_explain::story::seconds;
 use raftbox_explain::view::diff::{Row, diff};
 use std::sync::Arc;
 

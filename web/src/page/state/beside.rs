@@ -10,7 +10,7 @@ use super::session::{self, RunSpec, Session};
 use super::{Page, STEPS_PER_SLICE, branches};
 use leptos::prelude::*;
 use raftbox_event::Micros;
-use raftbox_explain::timeline::Entry;
+use raftbox_explain::story::Entry;
 use raftbox_tools::branch::BranchId;
 use std::cell::Cell;
 use std::time::Duration;

@@ -23,7 +23,7 @@ use crate::guest::Admitted;
 use crate::page::browser;
 use leptos::prelude::*;
 use raftbox_event::Micros;
-use raftbox_explain::timeline::seconds;
+use raftbox_explain::story::seconds;
 use raftbox_explain::view::Recording;
 use raftbox_scenario::builds::is_module;
 use raftbox_scenario::compat::kept_releases;

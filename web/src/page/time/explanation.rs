@@ -11,7 +11,7 @@
 
 use crate::page::state::{page, session};
 use leptos::prelude::*;
-use raftbox_explain::timeline::seconds;
+use raftbox_explain::story::seconds;
 use raftbox_explain::view::outlook::Outlook;
 use raftbox_explain::view::why::Why;
 use raftbox_teaching::film::line::{FilmLine, Weight};

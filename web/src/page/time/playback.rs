@@ -8,7 +8,7 @@ use crate::page::inspector::{container, first_violation};
 use crate::page::state::{Direction, Page, page, session};
 use leptos::prelude::*;
 use raftbox_event::Micros;
-use raftbox_explain::timeline::seconds;
+use raftbox_explain::story::seconds;
 use raftbox_explain::view::band::{Band, Fault};
 use raftbox_teaching::film::{Film, Speed};
 

@@ -22,7 +22,7 @@ use super::pen::{FAINT, Font, INK, SURFACE, TextBlock};
 use crate::account_line::{Lane, Line};
 use crate::failure::account::{Arrow, FailureAccount, Phase, Span};
 use crate::failure::lanes::EARLY_REPLY;
-use crate::timeline::seconds;
+use crate::story::seconds;
 use raftbox_event::{EventNumber, Micros};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;

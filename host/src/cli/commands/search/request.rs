@@ -61,7 +61,7 @@ impl<'a> ClusterSearch<'a> {
         let Request { runs, execution, outputs } = request;
         let single_run_output = OutputOptions {
             events: outputs.events,
-            // Here `--quiet` keeps the timeline of a failing run, so the search applies that flag itself.
+            // Here `--quiet` keeps the story of a failing run, so the search applies that flag itself.
             quiet: false,
             verbose: execution.reports.verbose,
             format: execution.reports.format,

@@ -23,7 +23,7 @@ use crate::environment::Environment;
 use anstyle::Style;
 use raftbox_check::{BreachKind, Caveat, Clue};
 use raftbox_explain::failure::{BriefRow, Line, RowKind};
-use raftbox_explain::timeline::FAULT;
+use raftbox_explain::story::FAULT;
 use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::causes::{Cause, Tested};
 use std::io::{self, Write};

@@ -10,7 +10,7 @@ const HEADINGS: [&str; 11] =
     ["node", "role", "term", "vote", "leader", "log", "durable", "commit", "applied", "boots", "crashes"];
 
 pub(super) fn print(report: &Report<'_>, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
-    let nodes = report.summary.timeline.nodes();
+    let nodes = report.summary.story.nodes();
     let rows = Vec::from_iter(nodes.iter().map(|(number, node)| table_row(number, node)));
 
     let mut widths = HEADINGS.map(str::len);

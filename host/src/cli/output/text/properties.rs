@@ -79,7 +79,7 @@ pub(super) fn describe_pass(report: &Report<'_>) -> String {
 
     let Held { judged, unexamined } = Held::of(report);
     let mut sentence = count_held(judged.len());
-    if let operations @ 2.. = report.summary.timeline.tally().acknowledged {
+    if let operations @ 2.. = report.summary.story.tally().acknowledged {
         sentence += &format!(" over {} operations", format_thousands(operations));
     }
     if !unexamined.is_empty() {

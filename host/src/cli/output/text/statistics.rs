@@ -10,7 +10,7 @@ use crate::cli::results::account::SeedAccount;
 use crate::cli::results::report::Report;
 use raftbox_event::printable;
 use raftbox_event::units::seconds;
-use raftbox_explain::timeline::Tally;
+use raftbox_explain::story::Tally;
 use raftbox_tools::hunt::tally::Counts;
 use raftbox_tools::scope::Topic;
 use std::io::{self, Write};
@@ -25,7 +25,7 @@ pub(crate) fn print_run(report: &Report<'_>, accounts: &[SeedAccount], out: &mut
         return Ok(());
     }
 
-    let Tally { acknowledged, failed, unknown } = report.summary.timeline.tally();
+    let Tally { acknowledged, failed, unknown } = report.summary.story.tally();
     let acknowledged = format_thousands(acknowledged);
     let mut operations = format!("{acknowledged} acknowledged, {failed} failed, {unknown} unknown");
     if unknown > 0 {

@@ -7,7 +7,7 @@ use crate::cli::output::screen;
 use crate::environment::Environment;
 use raftbox_event::printable;
 use raftbox_event::units::seconds;
-use raftbox_explain::timeline::{Entry, FAULT};
+use raftbox_explain::story::{Entry, FAULT};
 use std::io::{self, Write};
 
 pub(crate) fn print_entry(entry: &Entry, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {

@@ -5,7 +5,7 @@
 
 use crate::marks::Tone;
 use crate::refusals::{Family, family, refusal};
-use crate::timeline::sentence::{OutlineRole, Story, Topic};
+use crate::story::sentence::{OutlineRole, Story, Topic};
 use raftbox_abi::note::{Refusal, Role};
 use raftbox_event::NodeId;
 use raftbox_event::sorted::Set;

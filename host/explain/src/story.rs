@@ -1,12 +1,12 @@
 //! The story of a run: one sentence for each important event.
 //!
-//! [`Timeline`] is a fold over the events of a run. It prints nothing: the `raftbox` command and the web page show its
+//! [`StoryWriter`] is a fold over the events of a run. It prints nothing: the command and the web page show its
 //! [`Entry`]s. It combines events that belong together. The twelve cut links of a partition become one sentence that
 //! names the sides. A cut-off node's failed pre-votes are counted, and reported when the node finds a leader. Of many
 //! rejections, the story has the first of each kind.
 //!
 //! An event is a *cause*, such as a message that arrives, or an *effect* of a node. A node is a *guest*, a Raft module
-//! for raftbox's own interface, or a *program*, an ordinary server on the simulated Linux. The timeline does not know
+//! for raftbox's own interface, or a *program*, an ordinary server on the simulated Linux. The story does not know
 //! how either works. It reads the [notes](raftbox_abi::note) in which guests report their steps, and the output of
 //! programs.
 //!
@@ -72,7 +72,7 @@ pub use violations::with_violations;
 
 /// The story of a run.
 #[derive(Clone, Debug)]
-pub struct Timeline {
+pub struct StoryWriter {
     /// The role and the log of each node, as it has reported them.
     nodes: Nodes,
     /// The members of the cluster, as each guest has last reported them.
@@ -95,7 +95,7 @@ pub struct Timeline {
     heals_a_majority: bool,
 }
 
-impl Timeline {
+impl StoryWriter {
     /// Returns the story of a run of this scenario, before its first event.
     #[must_use]
     pub fn of(scenario: &Scenario) -> Self {

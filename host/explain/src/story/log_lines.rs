@@ -2,7 +2,7 @@
 //! before a node traps or halts.
 //!
 //! A node *traps* if it panics, and *halts* if it stops itself. A node can log thousands of lines, so the story has a
-//! limited number, and counts the others. Log lines are no events of the run: the caller of the timeline passes each
+//! limited number, and counts the others. Log lines are no events of the run: the caller of the story passes each
 //! one after the event that it follows.
 
 use super::sentence::Story;

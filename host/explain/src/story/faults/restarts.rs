@@ -10,7 +10,7 @@
 
 use crate::marks::Tone;
 use crate::phrases::node_range;
-use crate::timeline::sentence::{OutlineRole, Story, Topic};
+use crate::story::sentence::{OutlineRole, Story, Topic};
 use raftbox_event::NodeId;
 use raftbox_event::sorted::{Map, SharedSort as _};
 use raftbox_observe::EventRef;

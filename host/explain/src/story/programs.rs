@@ -1,6 +1,6 @@
 //! Writes the sentences about programs: their starts and ends, their output and their connections.
 //!
-//! A *program* is an ordinary server or client on the simulated Linux. The timeline passes each event to [`Programs`],
+//! A *program* is an ordinary server or client on the simulated Linux. The story passes each event to [`Programs`],
 //! which adds the important ones to the [`Story`] of the run. Most of the work is to leave out what is too frequent.
 //!
 //! A server can *report* its Raft state in two ways, and [`Logs`] reads both. It prints a line in a known format, or it

@@ -3,7 +3,7 @@
 //! Users get an [`Entry`]: the words with their time. Inside this crate, a [`Sentence`] also has the data behind the
 //! words. The accounts of failures and the captions of the page read that data, and never parse the words.
 //!
-//! The observers of the timeline add a main clause to the [`Story`], and then complete the sentence:
+//! The observers of the story add a main clause to the [`Story`], and then complete the sentence:
 //!
 //! ```text
 //! story.add('‖', tone, "S2 pauses").about(2, Topic::Pauses).add_clause("it leads")
@@ -185,11 +185,11 @@ impl Sentence {
 /// The sentences so far, and the current event.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Story {
-    /// The event that the timeline is processing.
+    /// The event that the story is processing.
     pub(super) event: EventNumber,
     /// The time of that event.
     pub(super) at: Micros,
-    /// The sentences that the caller of the timeline has not taken yet.
+    /// The sentences that the caller of the story has not taken yet.
     pub(super) sentences: Vec<Sentence>,
 }
 
