@@ -1,6 +1,6 @@
 //! A picture of the cluster after an event: nodes, the ends of their logs, clients, links, and messages in flight.
 //!
-//! It is plain data, and JSON for the page that draws it. All times are those of the run. The [film](super::film)
+//! It is plain data, and JSON for the page that draws it. All times are those of the run. The film
 //! decides how fast they pass on the screen.
 //!
 //! A [`View`] is the state after the event, and the [`Recording`] has the whole run. The nodes are Raft modules that
