@@ -4,8 +4,8 @@
 //! [`Chain`], and add what they find. A chain ignores new lines once it is full, so each rule adds its most important
 //! lines first. It also ignores `None` and a second line for one event, so a rule can add any result without a check.
 //!
-//! Most searches look for an [`DescribedIncident`]: a fault, or a change of a server's state, such as "S2 crashes". A *life* of
-//! a server lasts from one start to the next stop.
+//! Most searches look for a [`DescribedIncident`]: a fault, or a change of a server's state, such as "S2 crashes". A
+//! *life* of a server lasts from one start to the next stop.
 
 use super::account::{Phase, Samples, Span};
 use super::quotation::gist;

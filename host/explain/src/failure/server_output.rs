@@ -3,8 +3,8 @@
 //!
 //! A checker has compared printed lines, and the violation, a [`Breach`], has a *clue* for each. The output does not
 //! say why they disagree. So the *account*, the short explanation of the failure, quotes them, and adds the usual
-//! causes: snapshots, restarts, elections and damaged disks. Most of these are [`DescribedIncident`]s, the sentences about
-//! faults and changes of state.
+//! causes: snapshots, restarts, elections and damaged disks. Most of these are [`DescribedIncident`]s, the sentences
+//! about faults and changes of state.
 //!
 //! The [`Chain`] collects the lines of the account, and has room for only a few. So the most important ones come first.
 

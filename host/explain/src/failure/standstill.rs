@@ -3,8 +3,8 @@
 //! The [`Chain`] collects these lines, and has room for only a few. So they are added in the order of importance: an
 //! exit that explains the standstill, the last progress, repeated errors, each server's last state, and the faults.
 //!
-//! An [`DescribedIncident`] is a fault, or a change of a server's state, such as "S2 crashes". A *life* of a server lasts from
-//! one start to the next stop. A *turn* is one run of a server after one input, such as a packet or a timer.
+//! A [`DescribedIncident`] is a fault, or a change of a server's state, such as "S2 crashes". A *life* of a server
+//! lasts from one start to the next stop. A *turn* is one run of a server after one input, such as a packet or a timer.
 
 use super::account::Samples;
 use super::chain::{Chain, quote_output};
