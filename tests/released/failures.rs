@@ -9,10 +9,12 @@
 //! The digest is an argument and not output, so `UPDATE_GOLDENFILES=1` replaces only the accounts.
 
 use super::command::raftbox;
+use super::reports::digest_in_format;
 use super::{KEPT, Release};
 use goldenscript::{Command, Context, Runner};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::{Library, Scenario};
+use raftbox_tools::run_file::RunFile;
 use raftbox_tools::share_link::{ShareLink, Written};
 use std::error::Error;
 
@@ -38,14 +40,26 @@ impl Runner for Accounts {
         let mut args: Vec<&str> = std::iter::from_fn(|| arguments.next_pos()).collect();
         let digest = args.pop().ok_or("expected a digest")?;
         let (out, err, code) = match (command.name.as_str(), args.as_slice()) {
-            ("scenario", [name]) => raftbox(&["run", "--verbose", "--link", &self.link(name)]),
+            ("scenario", [name]) => {
+                let (out, err, code) = raftbox(&["run", "--verbose", "--link", &self.link(name)]);
+                assert!(out.contains(&format!("digest      {digest}")), "{args:?}: {out}{err}");
+                (out, err, code)
+            }
             ("cluster", [file, seed, flags @ ..]) => {
                 let file = self.0.file("programs").join(file);
-                raftbox(&[&["run", "--verbose", file.to_str().unwrap(), "--seed", seed], flags].concat())
+                let folder = tempfile::tempdir()?;
+                let saved = folder.path().join("saved.run");
+                let run = ["run", "--verbose", file.to_str().unwrap(), "--seed", seed];
+                let result = raftbox(&[&run[..], flags, &["--out", saved.to_str().unwrap()]].concat());
+
+                // This is a new run, so only its events are those of the release.
+                let run_file = RunFile::read(&std::fs::read(saved)?)?;
+                assert_eq!(digest_in_format(&run_file, self.0.format), digest, "{args:?}");
+                result
             }
             _ => return Err("expected `scenario NAME DIGEST` or `cluster FILE SEED [FLAG...] DIGEST`".into()),
         };
-        assert!(code == 1 && out.contains(&format!("digest      {digest}")), "{args:?}: {out}{err}");
+        assert_eq!(code, 1, "{args:?}: {out}{err}");
         Ok(out.split("\n\n").find(|part| part.starts_with("Account of")).ok_or("the run has no account")?.into())
     }
 }

@@ -130,7 +130,7 @@ fn saved_run(pack: &Path, seed: u64, folder: &Path) -> RunFile {
 }
 
 /// Returns the digest that the events of a run have with the identity of a format.
-fn digest_in_format(run: &RunFile, format: u8) -> String {
+pub(super) fn digest_in_format(run: &RunFile, format: u8) -> String {
     let header = &run.head.header;
     Record::from_events(header, &header.identity(format), run.events(), &mut |_| ()).trace.digest().to_string()
 }
