@@ -16,7 +16,6 @@ use crate::environment::Environment;
 use crate::paths::is_scenario_file;
 use raftbox_event::trace::Keep;
 use raftbox_explain::view::Recording;
-use raftbox_scenario::compat::lesson::is_reached;
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::Step;
@@ -84,7 +83,7 @@ impl Run {
 
     /// Returns the failures that its scenario does not expect.
     pub(crate) fn failures(&self, environment: &Environment) -> Result<Vec<Failure>, Error> {
-        Ok(judge(self.guests.engine(self.header.plan.scenario.arena.0, environment)?, &self.header)?.failures)
+        Ok(judge(self.guests.engine(self.header.plan.scenario.arena.0, environment)?, &self.header)?.broken)
     }
 }
 
@@ -163,8 +162,12 @@ impl Checked {
                 Some(fact) => format!("; at the end of `for`, the value is {}", fact.actual(facts)),
                 None => String::new(),
             };
-            let verdicts = || simulation.record().checkers.verdicts();
-            let reaches_goal = is_reached(task.violates.as_deref(), task.fact.as_ref(), facts, verdicts);
+            let is_violated = |property: &str| {
+                let rulings = simulation.record().checkers.rulings();
+                rulings.iter().any(|ruling| ruling.property == property && ruling.is_violated())
+            };
+            let has_fact = task.fact.as_ref().is_none_or(|fact| fact.ask(facts).1);
+            let reaches_goal = has_fact && task.violates.as_deref().is_none_or(is_violated);
             Ok(Attempt { reaches_goal, value_hint })
         };
 

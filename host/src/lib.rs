@@ -81,9 +81,9 @@ mod tool;
 pub use api::{cluster::Cluster, test::Test};
 #[doc(inline)]
 pub use {
-    raftbox_scenario::compat::released::failures::Broken as Failure,
-    raftbox_tools::compat::failures::Outcome,
+    raftbox_scenario::judgement::Failure,
     raftbox_tools::error::Error,
+    raftbox_tools::hunt::Outcome,
     raftbox_tools::search::{Search, Summary},
 };
 

@@ -38,7 +38,7 @@ fn search(ledger: &Path) -> Result<Summary, Error> {
     let program = &Program::with_compiler(&prints, None, Compiler::Baseline).unwrap();
     let run = move |seed| {
         let (run, _) = program.run_monitored(&Settings::new("program".into()), seed, Schedule::USUAL, Planted(seed))?;
-        Ok(Some(Outcome { seed, digest: run.digest(), events: 0, failures: Vec::new(), tally: Default::default() }))
+        Ok(Some(Outcome { seed, digest: run.digest(), events: 0, broken: Vec::new(), tally: Default::default() }))
     };
     let subject = Searchable {
         inputs: None,

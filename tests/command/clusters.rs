@@ -11,7 +11,7 @@
 //! In a command line and its output, `@` stands for the test's temporary folder. The exit code is 0 for a pass, 1 for a
 //! failure, 2 for wrong input, and 3 if there is no result.
 
-use raftbox_check::programs::Failure;
+use raftbox_check::Breach;
 use raftbox_event::trace::{Keep, causes};
 use raftbox_event::{Effect, Event};
 use raftbox_explain::view::Recording;
@@ -75,10 +75,14 @@ fn run(kinds: &[Kind], toml: &str, seed: u64) -> Seen {
         _ => None,
     };
     let output: Vec<String> = record.trace.iter().filter_map(|(_, event)| printed(event)).collect();
-    let failed = |Failure { program, what, .. }: &Failure| (program.to_string(), what.clone());
+    let failed = |breach: &Breach| {
+        let text = breach.to_string();
+        let (machine, reason) = text.split_once(' ').unwrap();
+        (machine.to_owned(), reason.to_owned())
+    };
     Seen {
         output: output.join(" "),
-        failures: record.checkers.programs().unwrap().failures().iter().map(failed).collect(),
+        failures: record.checkers.programs().unwrap().exit_failures().iter().map(failed).collect(),
         seconds: record.trace.at() / 1_000_000,
     }
 }
@@ -243,7 +247,7 @@ fn random_signals_restart_programs_and_only_sigkill_ends_one_that_ignores_sigter
     let ignores = importing(import, &start);
     let exits = |kind: &Kind, faults: &str| {
         let (_, simulation) = simulate(std::slice::from_ref(kind), &format!("nodes = 1\n{faults}"), 1);
-        assert_eq!(simulation.record().checkers.programs().unwrap().failures(), []);
+        assert_eq!(simulation.record().checkers.programs().unwrap().exit_failures(), []);
         let code = |(_, event)| if let Event::Effect(Effect::Exited { code, .. }) = event { Some(code) } else { None };
         let mut codes: Vec<u32> = simulation.record().trace.iter().filter_map(code).collect();
         assert!(codes.len() != 1, "it starts again");

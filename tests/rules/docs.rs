@@ -113,15 +113,6 @@ fn every_link_in_the_manual_leads_somewhere() {
 }
 
 #[test]
-fn each_page_that_rustdoc_names_exists() {
-    let source = read("host/src/manual.rs");
-    let (_, list) = source.split_once("\npages! {").unwrap();
-    for path in list.split('"').skip(1).step_by(2) {
-        assert!(root().join(path).is_file(), "host/src/manual.rs names {path}, which does not exist");
-    }
-}
-
-#[test]
 fn an_index_lists_every_page() {
     // Each command has a page, and the overview of the commands lists those.
     let indexes = read("docs/README.md") + &read("docs/reference/commands.md").replace("](", "](reference/");

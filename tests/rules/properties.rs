@@ -91,7 +91,7 @@ pub(crate) fn of_servers() -> Reference {
 
 /// Returns the table of the properties that need each kind of note. A note is a guest's report of its own state.
 pub(crate) fn notes() -> Reference {
-    let judged = Checkers::new(3, 1).verdicts().into_iter().map(|(name, _)| name);
+    let judged = raftbox_test_support::verdicts(&Checkers::new(3, 1)).into_iter().map(|(name, _)| name);
     let without = judged.filter(|name| NEEDS.iter().all(|need| !need.properties.contains(name)));
     let rows = NEEDS.map(|need| [names([need.note]), names(need.properties.iter().copied())]);
     Reference::new(["notes, in this order", "properties"], [["none".into(), names(without)]].into_iter().chain(rows))

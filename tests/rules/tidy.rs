@@ -230,30 +230,19 @@ fn the_world_and_the_scheduler_never_decode_raft() {
 }
 
 #[test]
-fn only_the_events_know_how_signals_and_scopes_are_stored() {
-    // The clients of the scheduler and of the first page write requests. Masking rewrites their stored bytes.
-    let writers = [
-        "host/event",
-        "host/sim/src/scheduler/workload",
-        "web/intro/src/cluster",
-        "host/tools/src/masking/payloads.rs",
-    ];
-    // The published signature of `Disk::sync_file` takes the scope of a sync as a number.
+fn only_the_events_know_how_scopes_are_stored() {
+    // `Disk::sync_file` takes the scope of a sync as a number.
     let numbers = ["host/event", "host/sim/src/world/disk/syncs.rs"];
     for folder in ["host", "web"] {
-        absent(folder, &["Cause::Request", "AddedCause::"], &writers, "read `cause.input()`");
         absent(folder, &["SyncScope::of"], &numbers, "read `effect.sync_scope()`");
     }
 }
 
 #[test]
-fn only_released_functions_read_the_text_of_a_violation() {
-    // The API of earlier releases has a violation only as text. Only the code that keeps this API may parse it.
-    let edges = ["check/src/compat", "scenarios/src/compat/released", "explain/src/compat", "tools/src/compat"];
-    let edges = edges.map(|folder| format!("host/{folder}"));
-    let words = ["Breach::from_released", "Ruling::from_released", "Failure::load"];
+fn only_the_reader_of_old_ledgers_reads_the_text_of_a_violation() {
+    let edges = ["host/check/src/compat.rs", "host/tools/src/compat/ledgers.rs"];
     for folder in ["host", "web"] {
-        absent(folder, &words, &edges.each_ref().map(String::as_str), "read the fields of a Breach");
+        absent(folder, &["Breach::from_ledger_text"], &edges, "read the fields of a Breach");
     }
 }
 

@@ -53,6 +53,7 @@ use raftbox_check::duties::Duties;
 use raftbox_check::{Breach, BreachKind, Checkers, Expected, Observed, Ruling, Timing, Verdict};
 use raftbox_event::{Alteration, Cause, Decision, DiskFault, Effect, Endpoint, Event, MessageName};
 use raftbox_scenario::judgement::CauseKey;
+use raftbox_test_support::verdicts;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
@@ -64,18 +65,17 @@ fn scripts() {
 #[test]
 fn a_verdict_is_a_word_or_an_object() {
     let checkers = Checkers::new(1, 1);
-    let verdicts = serde_json::to_string(&checkers.verdicts()[0]).unwrap();
+    let verdicts = serde_json::to_string(&verdicts(&checkers)[0]).unwrap();
     assert_eq!(verdicts, r#"["election-safety",{"unobserved":{"missing":"a leader"}}]"#);
     assert_eq!(serde_json::to_string(&Verdict::Pass).unwrap(), r#""pass""#);
 }
 
-/// Asserts that parsing the text of a violation gives back its fields. Result files and functions of earlier releases
-/// have only that text, and must group and explain the violation in the same way.
-fn assert_released_form_agrees(ruling: &Ruling) {
-    assert_eq!(ruling.inconclusive(), ruling.verdict().1.inconclusive());
+/// Asserts that parsing the text of a violation gives back its fields. Old ledgers have only that text, and
+/// must group and explain the violation in the same way.
+fn assert_text_agrees(ruling: &Ruling) {
     let Some(breach) = ruling.breach() else { return };
     let fields = |one: &Breach| (CauseKey::of(one), BTreeSet::from_iter(one.machines()), one.entry, one.term);
-    let read = Breach::from_released(ruling.property, breach.moment(), &breach.to_string());
+    let read = Breach::from_ledger_text(ruling.property, breach.moment(), &breach.to_string());
     assert_eq!(fields(breach), fields(&read), "{breach}");
 }
 
@@ -173,13 +173,13 @@ impl Trace {
     }
 
     fn print_verdicts(&mut self, only: Option<&str>) -> Result<(), BoxError> {
-        self.checkers.rulings().iter().for_each(assert_released_form_agrees);
-        let mut verdicts = self.checkers.verdicts();
-        verdicts.retain(|(name, _)| only.is_none_or(|only| only == *name));
-        if verdicts.is_empty() {
+        self.checkers.rulings().iter().for_each(assert_text_agrees);
+        let mut listed = verdicts(&self.checkers);
+        listed.retain(|(name, _)| only.is_none_or(|only| only == *name));
+        if listed.is_empty() {
             return Err("there is no such property".into());
         }
-        for (name, verdict) in verdicts {
+        for (name, verdict) in listed {
             match verdict {
                 Verdict::Pass => writeln!(self.output, "{name}: pass")?,
                 Verdict::Violated { event, what, .. } => {
@@ -200,7 +200,7 @@ impl Trace {
             Event::Effect(Effect::Note { kind, body, .. }) => Note::decode(*kind, body),
             _ => None,
         };
-        let before = self.checkers.verdicts();
+        let before = verdicts(&self.checkers);
         let index = self.events;
         let at = self.events * 1000 + self.waited;
         let observed = Observed { index, at, event, note: note.as_ref() };
@@ -208,14 +208,14 @@ impl Trace {
         self.all_checkers.observe(&observed);
         self.duties.observe(&observed);
         assert_eq!(
-            self.checkers.verdicts(),
-            self.all_checkers.verdicts(),
+            verdicts(&self.checkers),
+            verdicts(&self.all_checkers),
             "an event did not reach a checker: {event:?}"
         );
         self.events += 1;
 
-        let first = self.checkers.first_violation().map(|(name, violation)| (name, violation.event));
-        for (name, verdict) in self.checkers.verdicts() {
+        let first = self.checkers.first_breach().map(|breach| breach.event.get());
+        for (name, verdict) in verdicts(&self.checkers) {
             let Verdict::Violated { event, what, .. } = verdict else { continue };
             match before.iter().find(|(known, _)| *known == name) {
                 Some((_, Verdict::Violated { .. })) => continue,
@@ -223,9 +223,9 @@ impl Trace {
             }
             let when = if event == index { String::new() } else { format!(" (event {event})") };
             writeln!(self.output, "{name}{when}: {what}").unwrap();
-            // `first_violation` must not be later than this one, except for properties that are judged at the end.
+            // `first_breach` must not be later than this one, except for properties that are judged at the end.
             let judged_at_the_end = ["acknowledged-writes", "linearizability"].contains(&name);
-            assert!(first.is_some_and(|(_, first)| first <= event) || judged_at_the_end);
+            assert!(first.is_some_and(|first| first <= event) || judged_at_the_end);
         }
     }
 

@@ -16,7 +16,7 @@ use raftbox_scenario::Recurring;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::{Act, Damage, Step, Target, When};
 use raftbox_sim::simulation::Simulation;
-use raftbox_test_support::{finished, header, header_of, native, on_all_cores, recorded};
+use raftbox_test_support::{finished, header, header_of, native, on_all_cores, recorded, verdicts};
 
 /// Returns the scenario `chaos` with every disk fault, including those that Raft does not survive. Times are in
 /// microseconds.
@@ -180,7 +180,7 @@ const LOST_COMMIT: &str = r#"
 /// Runs a scenario. Returns its violations, and the remarks about its steps, such as that one was ignored.
 fn outcome(text: &str) -> (Vec<String>, Vec<String>) {
     let simulation = finished(native(), &header_of(text, 1), Keep::Nothing);
-    let verdicts = simulation.record().checkers.verdicts().into_iter();
+    let verdicts = verdicts(&simulation.record().checkers).into_iter();
     let violated = verdicts.filter_map(|(name, verdict)| match verdict {
         Verdict::Violated { what, .. } => Some(format!("{name}: {what}")),
         _ => None,

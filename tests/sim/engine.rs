@@ -20,6 +20,7 @@ use raftbox_sim::world::turn::{NodeContext, Turn};
 use raftbox_test_support::hostile::{
     BOOT, HALT, HALTS, IMPORT, MISBEHAVING, MORE, UNABLE_TO_START, WAKE, alone, edited, guest,
 };
+use raftbox_test_support::verdicts;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -42,7 +43,7 @@ fn trap(bytes: &[u8]) -> String {
     let record = run(bytes, &Options::default()).unwrap();
     let traps = record.trace.iter().filter(|(_, event)| matches!(event, Event::Effect(Effect::Trapped { node: 1 })));
     assert!(traps.count() >= 1);
-    let verdicts = record.checkers.verdicts();
+    let verdicts = verdicts(&record.checkers);
     let (_, verdict) = verdicts.iter().find(|(property, _)| *property == "guest-trap").unwrap();
     assert!(verdict.is_violated(), "{verdict:?}");
     record.log[0].1.line.clone()
@@ -51,7 +52,7 @@ fn trap(bytes: &[u8]) -> String {
 #[test]
 fn a_guest_that_does_nothing_is_run_and_nothing_is_said_to_hold() {
     let record = run(&guest("", "", "", ""), &Options::default()).unwrap();
-    let verdicts = record.checkers.verdicts();
+    let verdicts = verdicts(&record.checkers);
     let passes: Vec<_> =
         verdicts.iter().filter(|(_, verdict)| *verdict == Verdict::Pass).map(|(name, _)| name).collect();
     assert_eq!(passes, [&"guest-trap"], "a missing note is no pass");

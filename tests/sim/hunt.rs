@@ -13,11 +13,11 @@ use raftbox_event::units::Span;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::{Act, Step, Target, When};
 use raftbox_sim::engine::Engine;
+use raftbox_test_support::{header, header_of, run, verdicts, wasmtime};
 
 use raftbox_abi::Imports;
 use raftbox_sim::simulation::{Simulation, replay};
 use raftbox_sim::world::turn::Turn;
-use raftbox_test_support::{header, header_of, run, wasmtime};
 use raftbox_tools::hunt::tally::Tally;
 use raftbox_tools::hunt::{Difference, Hunt, Outcome, judge, judge_and_observe, twice_until};
 use std::marker::PhantomData;
@@ -157,7 +157,7 @@ fn every_kind_of_fault_that_chaos_has_is_drawn_and_bites() {
     for seed in (0..30).chain([1323, 1495]) {
         let header = header("chaos", seed, |_| ());
         let outcome = judge(wasmtime(), &header).unwrap();
-        assert!(outcome.failures.is_empty(), "seed {seed}: {:?}", outcome.failures);
+        assert!(outcome.broken.is_empty(), "seed {seed}: {:?}", outcome.broken);
         tally.merge(&outcome.tally);
     }
     for (kind, count) in tally.drawn.iter().chain(&tally.befell) {
@@ -173,9 +173,9 @@ fn what_is_violated_or_cannot_be_judged_is_told_and_what_was_not_seen_is_not() {
     let outcome = judge(wasmtime(), &header).unwrap();
     let (record, _) = run(wasmtime(), &header, Keep::Nothing).unwrap();
     let is_well = |verdict: &Verdict| matches!(verdict, Verdict::Pass | Verdict::Unobserved { .. });
-    let well = record.checkers.verdicts().iter().filter(|(_, verdict)| is_well(verdict)).count();
-    assert_eq!(outcome.failures.len() + well, record.checkers.verdicts().len());
-    assert!(!outcome.failures.is_empty());
+    let well = verdicts(&record.checkers).iter().filter(|(_, verdict)| is_well(verdict)).count();
+    assert_eq!(outcome.broken.len() + well, verdicts(&record.checkers).len());
+    assert!(!outcome.is_well());
 }
 
 /// Frequent events reach only some checkers, and a hunt adds up its counts at the end. Neither may change any state.

@@ -46,7 +46,7 @@ fn scenario(keys: &str, steps: &str) -> Result<Scenario, String> {
 /// reason why it failed.
 fn after(keys: &str, steps: &str) -> Vec<String> {
     let header = header(scenario(keys, steps).unwrap(), 1);
-    assert_eq!(judge(wasmtime(), &header).unwrap().failures, []);
+    assert_eq!(judge(wasmtime(), &header).unwrap().broken, []);
     let short = |line: &String| Vec::from_iter(line.split_whitespace().skip(1)).join(" ");
     let nodes = |row: &Row| Vec::from_iter(row.lines().iter().map(short)).join(" | ");
     Vec::from_iter(follow(wasmtime(), &header).unwrap().iter().map(|row| row.miss.clone().unwrap_or(nodes(row))))
@@ -131,7 +131,7 @@ fn the_time_in_which_nodes_wait_is_no_time_without_faults() {
     let steps = "do = 'lead', node = 'S1'\ndo = 'ask', node = 'S1', among = ['S2']\ndo = 'talk', node = 'S3'\ndo = 'talk', node = 'S3'";
     let mut scenario = scenario(keys, steps).unwrap();
     scenario.duration.0 *= 4;
-    assert_eq!(judge(wasmtime(), &header(scenario, 1)).unwrap().failures, []);
+    assert_eq!(judge(wasmtime(), &header(scenario, 1)).unwrap().broken, []);
 }
 
 #[test]
@@ -140,7 +140,7 @@ fn the_examples_of_the_guide_do_what_it_says() {
     let mut examples = toml_blocks(section).into_iter();
     let mut rows = || {
         let header = header(Scenario::read("a.toml", &examples.next().unwrap(), Some("steps")).unwrap(), 1);
-        assert_eq!(judge(wasmtime(), &header).unwrap().failures, []);
+        assert_eq!(judge(wasmtime(), &header).unwrap().broken, []);
         let rows = follow(wasmtime(), &header).unwrap();
         assert_eq!(Vec::from_iter(rows.iter().filter_map(|row| row.miss.as_deref())), [""; 0]);
         rows

@@ -4,10 +4,10 @@
 
 use raftbox_event::trace::Keep;
 use raftbox_event::{Cause, Event};
+use raftbox_test_support::{header_of, run, verdicts};
 
 use raftbox_abi::{Boot, Guest, Imports};
 use raftbox_sim::engine::native::Native;
-use raftbox_test_support::{header_of, run};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
@@ -92,7 +92,7 @@ fn syncs(seed: u64, sync: &str) -> [usize; 2] {
     let header = header_of(&format!("{keys}\nstep = [{steps}]"), seed);
     let (record, _) = run(Rc::new(Native::<Trusting>::new()), &header, Keep::All).unwrap();
     let trap = record.log.iter().map(|(_, line)| &line.line).next();
-    let verdicts = record.checkers.verdicts();
+    let verdicts = verdicts(&record.checkers);
     let trapped = verdicts.iter().find(|(name, _)| *name == "guest-trap").map(|(_, verdict)| verdict.is_violated());
     assert_eq!(trapped, Some(false), "seed {seed}: {trap:?}");
     let count = |is: fn(&Event<'_>) -> bool| record.trace.iter().filter(|(_, event)| is(event)).count();

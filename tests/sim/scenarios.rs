@@ -28,7 +28,7 @@ use raftbox_scenario::expectation::Expectation;
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_sim::engine::{Engine as _, Node as _};
 use raftbox_sim::simulation::{Simulation, replay};
-use raftbox_test_support::wasmtime_with;
+use raftbox_test_support::{verdicts, wasmtime_with};
 use std::error::Error;
 use std::fmt::Write as _;
 use std::rc::Rc;
@@ -138,14 +138,14 @@ impl Runner {
         };
         while simulation.step(&mut see)? {}
         story.finish();
-        self.verdicts = simulation.record().checkers.verdicts();
+        self.verdicts = verdicts(&simulation.record().checkers);
         self.tally = format!("{:?}\n", story.tally());
         let digest = simulation.record().trace.digest();
         let remarks = simulation.remarks().iter();
         self.remarks = remarks.map(|remark| format!("{remark}\n")).collect();
         let mark = |expectation: &Expectation| if expectation.is_met() { '✓' } else { '✗' };
         let told = |expectation: &Expectation| format!("{} {expectation}\n", mark(expectation));
-        self.expectations = simulation.expectations().iter().map(told).collect();
+        self.expectations = simulation.judge_expectations().listed().iter().map(told).collect();
 
         // Check that the run is deterministic. The causes are the recorded inputs of its nodes.
         let mut again = Simulation::start(Rc::clone(&engine), &header, Keep::Nothing)?;

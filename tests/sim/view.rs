@@ -80,8 +80,8 @@ impl goldenscript::Runner for Runner {
                 Ok(String::new())
             }
             "judge" => {
-                let verdicts = self.hand.as_ref().ok_or("no run was begun by hand")?.verdicts();
-                self.recording.as_mut().ok_or("nothing was run")?.judge(&verdicts);
+                let rulings = self.hand.as_ref().ok_or("no run was begun by hand")?.rulings();
+                self.recording.as_mut().ok_or("nothing was run")?.mark_violations(&rulings);
                 Ok(String::new())
             }
             "at" | "on" | "back" => self.move_cursor(command),
@@ -140,7 +140,7 @@ impl Runner {
         }
         recording.follow(&simulation.record().trace, |datagram| Node::<Turn>::describe(&mut describer, datagram));
         recording.finish();
-        recording.judge(&simulation.record().checkers.verdicts());
+        recording.mark_violations(&simulation.record().checkers.rulings());
         self.set_recording(recording);
         Ok(String::new())
     }

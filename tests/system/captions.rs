@@ -13,8 +13,8 @@ use raftbox_explain::view::picture::{Node, Picture};
 use raftbox_explain::view::{Recording, View};
 use raftbox_observe::nodes::State;
 use raftbox_scenario::Scenario;
-use raftbox_scenario::compat::lesson::{LESSONS, Lesson};
 use raftbox_scenario::step::{Act, Name, Step, Target, When};
+use raftbox_scenario::teaching::Lesson;
 use raftbox_scenario::teaching::challenge::{CHALLENGES, Challenge};
 use raftbox_teaching::film::followed_write::FollowedWrite as Subject;
 use raftbox_teaching::film::line::{FilmLine as Told, Weight};
@@ -209,9 +209,8 @@ fn unexpected(scenario: &Scenario, seed: u64) -> Vec<Step> {
 fn each_caption_is_true_in_each_frame_also_after_unexpected_acts() {
     // Collect each scenario of the tour, the lessons and the challenges, with the steps of its solution if it has one.
     let mut runs = vec![("tour".to_owned(), Vec::new())];
-    for (name, _) in LESSONS {
-        let lesson = Lesson::built_in(name).unwrap();
-        let shown: BTreeSet<String> = lesson.step.iter().map(|step| lesson.scenario(step, name)).collect();
+    for (_, lesson) in Lesson::all() {
+        let shown: BTreeSet<String> = lesson.beats().map(|beat| beat.run.clone()).collect();
         runs.extend(shown.into_iter().map(|shown| (shown, Vec::new())));
     }
     let challenges = CHALLENGES.iter().map(|(name, _)| Challenge::built_in(name).unwrap());

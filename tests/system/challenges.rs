@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 fn solution(name: &str) -> Plan {
     let challenge = Challenge::built_in(name).unwrap();
     let scenario = Scenario::built_in(&challenge.scenario(), None).unwrap();
-    Plan { scenario, seed: 1, interventions: challenge.goal.steps() }
+    Plan { scenario, seed: 1, interventions: challenge.goal.by.clone() }
 }
 
 /// Returns an attempt at a challenge with these moves.

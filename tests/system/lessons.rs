@@ -2,21 +2,18 @@
 //!
 //! - A *situation* is a built-in scenario with expected results. `told()` returns all of them.
 //! - A lesson is a list of *beats*. Each is one sentence about one moment of a run, with a figure.
-//! - `LESSONS` has the lessons of release 0.1.3, which had *steps* instead. They must still load, and each step becomes
-//!   a beat. The build of the web page checks the beats of today's lessons.
-//! - A *challenge* asks the user to violate a property with a few faults, its *moves*. A *goal* is a similar task in a
-//!   lesson. `goal.by` has the faults that solve either.
+//!   Those of release 0.1.3 had *steps* instead. The build of the web page checks the beats of the built-in lessons.
+//! - A *challenge* asks the user to violate a property with a few faults, its *moves*. `goal.by` solves it.
 //! - A *guest* is a build of a Raft node, here often one with a planted bug.
 
-use raftbox_explain::compat::board::Board;
 use raftbox_scenario::Scenario;
-use raftbox_scenario::compat::lesson::{LESSONS, Lesson, LessonFile};
 use raftbox_scenario::parted;
 use raftbox_scenario::step::Step;
+use raftbox_scenario::teaching::Lesson;
 use raftbox_scenario::teaching::challenge::{CHALLENGES, Challenge};
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::situations::{Ready, guests, told};
-use raftbox_test_support::{header, recorded};
+use raftbox_test_support::verdicts;
 use std::collections::BTreeSet;
 use std::fs;
 
@@ -36,51 +33,35 @@ fn every_situation_has_a_lesson() {
     let situations = told.iter().map(|(name, _)| parted(name).0);
     let situations: BTreeSet<&str> =
         situations.filter(|name| !name.starts_with("lab-") && !name.starts_with("lecture-")).collect();
-    assert_eq!(situations, LESSONS.iter().map(|(name, _)| *name).collect());
+    for name in &situations {
+        Lesson::built_in(name).unwrap_or_else(|mistake| panic!("{mistake}"));
+    }
     assert!(situations.len() >= 20);
 }
 
 #[test]
-fn each_question_has_one_answer() {
-    let told = told();
-    let guests = guests(&told);
-    for (name, _) in LESSONS {
-        let lesson = Lesson::built_in(name).unwrap_or_else(|mistake| panic!("{mistake}"));
-        assert!(!lesson.question.is_empty() && lesson.watch.len() >= 2 && lesson.about.len() >= 2, "{name}");
-        for question in &lesson.question {
-            let whole = question.scenario(name);
-            let scenario = Scenario::built_in(&whole, None).unwrap();
-            for (_, fact) in &question.options {
-                fact.check(scenario.nodes, scenario.clients.count).unwrap_or_else(|what| panic!("{name}: {what}"));
-            }
-            let ready = Ready::new(&scenario, &guests);
-            for seed in 1..4 {
-                let answer = question.answer(ready.run(seed, &[]).facts().unwrap());
-                assert!(answer.is_some(), "{whole}, seed {seed}: {}", question.ask);
-            }
-        }
-    }
-}
-
-#[test]
 fn each_lesson_asks_within_its_first_six_beats() {
-    for (name, lesson) in raftbox_scenario::teaching::Lesson::all() {
+    for (name, lesson) in Lesson::all() {
         assert!(lesson.sides[0].iter().take(6).any(|beat| beat.question.is_some()), "{name}");
     }
 }
 
 #[test]
 fn each_step_of_a_released_lesson_is_a_beat() {
-    for (name, text) in LESSONS {
-        let LessonFile { lesson, scenes, .. } = LessonFile::built_in(name).unwrap();
-        let words = printed(&format!("scenario = '{name}'\n{text}"));
-        let steps =
-            lesson.step.iter().zip(&scenes).flat_map(|(step, scene)| [&step.text, &scene.says.as_ref().unwrap().0]);
-        for text in steps.chain(lesson.question.iter().flat_map(|question| [&question.ask, &question.told])) {
-            assert!(words.contains(text), "{name}: {text}");
+    let folder = raftbox_mutants::here().join("tests/released/0.1.3/lessons");
+    for name in ["figure-7", "figure-8", "stale-read"] {
+        let text = fs::read_to_string(folder.join(format!("{name}.toml"))).unwrap();
+        let words = printed(&text);
+
+        let file: toml::Value = toml::from_str(&text).unwrap();
+        let [steps, questions] = ["step", "question"].map(|key| file[key].as_array().unwrap());
+        let of_steps = steps.iter().flat_map(|step| [&step["text"], &step["says"][0]]);
+        let of_questions = questions.iter().flat_map(|question| [&question["ask"], &question["told"]]);
+        for text in of_steps.chain(of_questions) {
+            assert!(words.contains(text.as_str().unwrap()), "{name}: {text}");
         }
         let answers = ["a", "b", "c", "d"].map(|letter| words.matches(&format!("The answer is {letter}: ")).count());
-        assert_eq!(answers.iter().sum::<usize>(), lesson.question.len(), "{name}");
+        assert_eq!(answers.iter().sum::<usize>(), questions.len(), "{name}");
     }
 }
 
@@ -126,21 +107,14 @@ fn a_figure_shows_the_evidence_of_its_decision_and_no_other() {
 /// The other keys of a minimal lesson file.
 const HEAD: &str = "title = 'A'\ntopic = 'B'\nabout = []\nwhy = 'C'\n";
 
-/// The *board* is the table of nodes and logs that the lessons of release 0.1.3 draw.
 #[test]
-fn the_figure_and_the_released_board_have_the_logs_of_figure_7() {
+fn the_figure_has_the_logs_of_figure_7() {
     // The logs in figure 7 of the Raft paper. Each digit is the term of one entry.
     let figure_7 = ["1114455666", "111445566", "1114", "11144556666", "111445566677", "1114444", "11122233333"];
     let (said, _) = complete_command(&["lesson", "figure-7"]);
     let terms =
         |row: &str| String::from_iter(row.split_whitespace().skip(4).flat_map(|cell| cell.matches(char::is_numeric)));
     assert_eq!(Vec::from_iter(said.lines().filter(|line| line.starts_with("      S")).take(7).map(terms)), figure_7);
-
-    let (file, recording) = (LessonFile::built_in("figure-7").unwrap(), recorded(&header("figure-7", 1, |_| ())));
-    let view = recording.before(recording.events_at(file.lesson.step[0].until.0));
-    let rows = Board::new(&recording, &view, &file.scenes[0].focus).rows;
-    let terms = rows.iter().map(|row| String::from_iter(row.cells.iter().flatten().map(|cell| cell.term.to_string())));
-    assert_eq!(Vec::from_iter(terms), figure_7);
 }
 
 #[test]
@@ -155,34 +129,10 @@ fn a_challenge_is_won_by_the_moves_that_it_names_and_not_by_itself() {
         let broken = goal.violates.as_deref().expect("a challenge is to break a promise");
         let ready = Ready::new(scenario, &guests);
         let breaks = |by: &[Step]| {
-            let verdicts = ready.run(1, by).record().checkers.verdicts();
+            let verdicts = verdicts(&ready.run(1, by).record().checkers);
             verdicts.iter().any(|(property, verdict)| *property == broken && verdict.is_violated())
         };
         assert!(!breaks(&[]), "{name} is won by itself");
         assert!(breaks(&goal.by), "{name} is not won by what it names");
     }
-}
-
-#[test]
-fn a_goal_is_reached_by_what_the_lesson_says_and_not_by_itself() {
-    let told = told();
-    let guests = guests(&told);
-    let mut goals = 0;
-    for (name, _) in LESSONS {
-        let Some(goal) = Lesson::built_in(name).unwrap().goal else { continue };
-        assert!(goal.violates.is_some() != goal.fact.is_some(), "{name}: a goal is noticed by one thing");
-        let scenario = Scenario::built_in(&goal.scenario(name), None).unwrap();
-        scenario.check_steps("by", &goal.by).unwrap_or_else(|wrong| panic!("{name}: {}", wrong.what));
-        let ready = Ready::new(&scenario, &guests);
-        for seed in 1..4 {
-            let reached = |by: &[Step]| {
-                let simulation = ready.run(seed, by);
-                goal.is_reached(simulation.facts().unwrap(), || simulation.record().checkers.verdicts())
-            };
-            assert!(!reached(&[]), "{name}, seed {seed}: it is so without any doing");
-            assert!(reached(&goal.by), "{name}, seed {seed}: that is no way to do it");
-        }
-        goals += 1;
-    }
-    assert!(goals >= 6);
 }

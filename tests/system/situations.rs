@@ -23,6 +23,7 @@ fn leaders_with_entries_of_their_own_fail_nothing() {
 
     let (_, figure_8) = told.iter().find(|(name, _)| name == "figure-8").unwrap();
     let simulation = Ready::new(figure_8, &guests).run(1, &[]);
-    let told = simulation.expectations().iter().map(Expectation::to_string).collect::<Vec<_>>().join("\n");
+    let told =
+        simulation.judge_expectations().listed().iter().map(Expectation::to_string).collect::<Vec<_>>().join("\n");
     assert!(told.contains("not applicable: this scenario needs leaders that append no entry of their own"), "{told}");
 }

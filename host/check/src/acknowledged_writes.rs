@@ -27,7 +27,7 @@
 use super::{Breach, Missing, Ruling, Status};
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_event::sorted::Map;
-use raftbox_event::{ClientId, Effect, Event, EventNumber, Input};
+use raftbox_event::{Cause, ClientId, Effect, Event, EventNumber};
 use raftbox_observe::{EventRef, Observed};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -151,7 +151,7 @@ impl AcknowledgedWrites {
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         match observed.event {
-            Event::Cause(cause) if let Input::Request { client, operation, body, .. } = cause.input() => {
+            &Event::Cause(Cause::Request { client, operation, ref body, .. }) => {
                 self.on_request(observed.number(), client, operation, body);
             }
             Event::Effect(Effect::Received { client, operation: attempt, body }) => {

@@ -85,7 +85,7 @@ pub enum BreachKind {
         /// The operation without its key, such as `put "7"`.
         call: String,
         /// Its answer, shortened so that it differs from the possible ones. It is `None` if the violation was parsed
-        /// from the text of a `Verdict`.
+        /// from the text in an old ledger.
         answer: Option<String>,
     },
     /// A guest has trapped.

@@ -14,7 +14,7 @@
 //! Delays are sampled: `Calm` follows one message of each link and one sync of each node at a time. That is enough to
 //! notice a disk or a link that delays everything.
 
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, Input, MessageName, Micros, NodeId};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, MessageName, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::links::Cuts;
 
@@ -159,47 +159,43 @@ impl Calm {
     }
 
     fn on_cause(&mut self, at: Micros, cause: &Cause) {
-        match cause.input() {
+        match *cause {
             // The network.
-            Input::Deliver { message, alterations, .. } => {
+            Cause::Deliver { message, ref alterations, .. } => {
                 let delivery = if alterations.is_empty() { Delivery::Intact } else { Delivery::Altered };
                 self.on_message_end(at, message, delivery);
             }
-            Input::Lose { message, .. } => self.on_message_end(at, message, Delivery::Lost),
-            Input::Link { from: Endpoint::Node(from), to: Endpoint::Node(to), up } => {
+            Cause::Lose { message, .. } => self.on_message_end(at, message, Delivery::Lost),
+            Cause::Link { from: Endpoint::Node(from), to: Endpoint::Node(to), up } => {
                 self.cuts.set(Endpoint::Node(from), Endpoint::Node(to), up);
                 self.last_disturbance = at;
             }
 
             // Nodes. A `Decide` injects a fault while a node runs.
-            Input::Boot { node, .. } => self.set_is_up(at, node, true),
-            Input::Crash { node } => self.set_is_up(at, node, false),
-            Input::Decide { node, decision, .. } => match decision {
+            Cause::Boot { node, .. } => self.set_is_up(at, node, true),
+            Cause::Crash { node } => self.set_is_up(at, node, false),
+            Cause::Decide { node, decision, .. } => match decision {
                 Decision::Crash => self.set_is_up(at, node, false),
                 _ => self.last_disturbance = at,
             },
-            Input::Pause { node } => self.change_health(at, node, |health| health.is_paused = true),
-            Input::Resume { node } => self.change_health(at, node, |health| health.is_paused = false),
-            Input::Clock { node, ppm, .. } => {
+            Cause::Pause { node } => self.change_health(at, node, |health| health.is_paused = true),
+            Cause::Resume { node } => self.change_health(at, node, |health| health.is_paused = false),
+            Cause::Clock { node, ppm, .. } => {
                 self.change_health(at, node, |health| health.has_wrong_clock = ppm.unsigned_abs() > DRIFT_MAX);
             }
 
             // Disks.
-            Input::Synced { node, sync, status, .. } => self.on_sync_end(at, node, sync, status),
-            Input::Disk { fault: DiskFault::BackedUp, .. } => {}
-            Input::Disk { node, fault } => {
+            Cause::Synced { node, sync, status, .. } => self.on_sync_end(at, node, sync, status),
+            Cause::Disk { fault: DiskFault::BackedUp, .. } => {}
+            Cause::Disk { node, fault } => {
                 let lies = matches!(fault, DiskFault::Lies { lies: true });
                 self.change_health(at, node, |health| health.has_lying_disk = lies);
             }
 
             // Only real servers get these inputs, and they have other checkers.
-            Input::Signal { .. } | Input::Operate { .. } => {}
+            Cause::Signal { .. } | Cause::Operate { .. } => {}
             // Timers, clients and the links of clients disturb no node.
-            Input::Link { .. }
-            | Input::Wake { .. }
-            | Input::Request { .. }
-            | Input::ClientTimeout { .. }
-            | Input::Unknown { .. } => {}
+            Cause::Link { .. } | Cause::Wake { .. } | Cause::Request { .. } | Cause::ClientTimeout { .. } => {}
         }
     }
 

@@ -57,12 +57,13 @@ mod tests {
 
     #[test]
     fn every_property_claims_something() {
-        let verdicts = Checkers::new(3, 1).verdicts();
-        let missing: Vec<_> = verdicts.iter().filter(|(name, _)| claim(name) == *name).collect();
+        let rulings = Checkers::new(3, 1).rulings();
+        let missing: Vec<_> = rulings.iter().filter(|ruling| claim(ruling.property) == ruling.property).collect();
         assert!(missing.is_empty(), "{missing:?}");
         // A node's own properties are judged once it has asserted something, and `stable-leader` only for scripts.
         let is_known = |name: &str| {
-            [OWN_PROPERTIES, stable_leader::NAME].contains(&name) || verdicts.iter().any(|(known, _)| *known == name)
+            [OWN_PROPERTIES, stable_leader::NAME].contains(&name)
+                || rulings.iter().any(|ruling| ruling.property == name)
         };
         assert!(EVENT_CHECKER_CLAIMS.iter().all(|(name, _)| is_known(name)));
     }

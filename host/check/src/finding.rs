@@ -9,7 +9,6 @@
 //!
 //! Only the first violation of each sort is kept. The methods take a closure, so that later ones are never formatted.
 
-use crate::compat::violation::Kept;
 use crate::model::Model;
 use crate::{Breach, Missing, Status};
 
@@ -19,15 +18,15 @@ pub(super) struct Finding {
     /// The number of steps that the checker has compared with its rule, including those that keep it. With 0, the
     /// property is reported as not judged.
     pub(super) examined: usize,
-    violation: Option<Box<Kept>>,
-    provisional: Option<Box<Kept>>,
+    violation: Option<Box<Breach>>,
+    provisional: Option<Box<Breach>>,
     excused: Option<Box<Excused>>,
 }
 
 /// A violation that proves no bug, because clocks did not agree.
 #[derive(Clone, Debug)]
 pub(super) struct Excused {
-    pub(super) violation: Kept,
+    pub(super) violation: Breach,
     /// The clock fault in words, such as "S1's clock was set back by 1.000 s at 2.000 s".
     clock_fault: String,
 }
@@ -44,20 +43,20 @@ impl Finding {
         self.violation.is_some()
     }
 
-    pub(super) fn violation(&self) -> Option<&Kept> {
+    pub(super) fn violation(&self) -> Option<&Breach> {
         self.violation.as_deref()
     }
 
     /// Removes the violation, and returns it.
     pub(super) fn take_violation(&mut self) -> Option<Breach> {
-        self.violation.take().map(|kept| kept.breach)
+        self.violation.take().map(|breach| *breach)
     }
 
     /// Records a violation. Only the first one counts.
     #[cold]
     pub(super) fn record_violation(&mut self, breach: impl FnOnce() -> Breach) {
         if self.violation.is_none() {
-            self.violation = Some(Box::new(breach().into()));
+            self.violation = Some(Box::new(breach()));
         }
     }
 
@@ -66,7 +65,7 @@ impl Finding {
     pub(super) fn record_unless_excused(&mut self, clock_fault: Option<String>, breach: impl FnOnce() -> Breach) {
         let Some(clock_fault) = clock_fault else { return self.record_violation(breach) };
         if self.excused.is_none() {
-            self.excused = Some(Box::new(Excused { violation: breach().into(), clock_fault }));
+            self.excused = Some(Box::new(Excused { violation: breach(), clock_fault }));
         }
     }
 
@@ -78,7 +77,7 @@ impl Finding {
     #[cold]
     pub(super) fn record_provisional(&mut self, breach: impl FnOnce() -> Breach) {
         if self.violation.is_none() && self.provisional.is_none() {
-            self.provisional = Some(Box::new(breach().into()));
+            self.provisional = Some(Box::new(breach()));
         }
     }
 
@@ -99,7 +98,7 @@ impl Finding {
     /// Returns the result. `missing` is the event or note that the run lacks, if any. A violation counts despite it.
     pub(super) fn status(&self, missing: Option<Missing>) -> Status {
         if let Some(violation) = &self.violation {
-            return violation.breach.clone().into();
+            return Status::Violated(violation.clone());
         }
         if let Some(excused) = &self.excused {
             return excused.status();

@@ -29,7 +29,6 @@
 //! `host/course` lists it. If lost data can break it, add it to `DISKS` in `assumptions.rs`. Test it with a script in
 //! `tests/scripts/check`: once where it fires, and once where it stays silent.
 
-use crate::compat::violation::Kept;
 use crate::finding::Finding;
 use crate::model::{Model, NodeStep, Transition};
 use crate::{Breach, Missing, Ruling, Sight, Sighting, Status, Wording};
@@ -268,7 +267,7 @@ impl RaftJudge {
     /// Returns the first violation of a rule so far.
     #[must_use]
     pub fn breach_of(&self, property: &str) -> Option<&Breach> {
-        self.finding(property)?.violation().map(|Kept { breach, .. }| breach)
+        self.finding(property)?.violation()
     }
 
     /// Moves the violations of the step rules to a list, so that these rules report their next ones too.

@@ -31,7 +31,7 @@ impl Objections {
     pub fn finish(mut self) -> Vec<Breach> {
         self.checkers.end_turn();
         let remaining = self.checkers.judge.findings().filter_map(|(_, finding)| finding.violation());
-        self.breaches.extend(remaining.map(|violation| violation.breach.clone()));
+        self.breaches.extend(remaining.cloned());
         self.breaches
     }
 }

@@ -70,9 +70,7 @@ mod tap_tests;
 #[cfg(test)]
 mod tests;
 
-pub use crate::compat::programs::{Failure, Judged};
 pub use exits::KILLED;
-pub(crate) use exits::describe_failure;
 pub use expected_exits::{ExitRules, ExpectedExit};
 pub use fault_periods::Latencies;
 pub use history::{JudgedHistory, entry_in, is_entry};
@@ -215,8 +213,6 @@ pub struct Programs {
     paused_loops: BTreeSet<String>,
     /// The paths of the user's hidden or ignored files that programs have looked for.
     withheld_files: BTreeSet<String>,
-    /// The cached result of [`failures`](Self::failures), which returns a reference. The next event clears it.
-    pub(crate) compat_failures: OnceLock<Vec<Failure>>,
 }
 
 impl Programs {
@@ -333,7 +329,6 @@ impl Programs {
 
     /// Processes the next event.
     pub fn observe(&mut self, observed: &Observed<'_>) {
-        self.compat_failures.take();
         self.last_event = observed.moment();
         self.machine_limits.observe(observed);
         if let Some(periods) = &mut self.fault_periods {
@@ -583,7 +578,6 @@ impl Programs {
             return;
         }
 
-        self.compat_failures.take();
         while let Some((node, unfinished_line)) = self.long_lines.pop() {
             self.dispatch_whole_line(node, &unfinished_line);
         }

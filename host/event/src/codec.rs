@@ -11,11 +11,15 @@
 //!
 //! Only [`Cause::Decide`] has no time, because it happens in the middle of the response to another cause.
 //!
+//! SIGKILL and the actions of the operator have no tags. They are encoded as requests of client 0, which does not
+//! exist, and the digests of stored runs depend on that.
+//!
 //! Each event has exactly one encoding, so equal runs have equal bytes. The decoder rejects overlong varints, unknown
 //! tags and values that do not fit their field.
 
 use super::{
-    Alteration, Cause, Connection, Decision, DiskFault, Effect, Endpoint, Event, MessageName, Micros, Moot, Survivor,
+    Alteration, Cause, ClientId, Connection, Decision, DiskFault, Effect, Endpoint, Event, MessageName, Micros, Moot,
+    NodeId, Operation, Signal, Survivor,
 };
 use std::fmt;
 
@@ -50,6 +54,14 @@ mod tag {
     pub(super) const SYNC_FILE: u8 = 44;
     pub(super) const CONNECTION: u8 = 45;
 }
+
+/// The client and the attempt of a request that stands for another cause.
+const NO_CLIENT: ClientId = 0;
+const NO_ATTEMPT: u64 = u64::MAX;
+/// The operation of the request that stands for SIGKILL.
+const KILL: u64 = 0;
+/// The operation of the request that stands for an [`Operation`], which is its body.
+const OPERATE: u64 = 1;
 
 /// Whether an event that begins with this tag is a cause.
 const fn is_cause(tag: u8) -> bool {
@@ -141,7 +153,15 @@ impl Encoder {
             }
             Cause::Crash { node } => self.row(tag::CRASH, |row| row.numbers([later, u64::from(*node)])),
             Cause::Pause { node } => self.row(tag::PAUSE, |row| row.numbers([later, u64::from(*node)])),
-            Cause::Terminate { node } => self.row(tag::TERMINATE, |row| row.numbers([later, u64::from(*node)])),
+            Cause::Signal { node, signal: Signal::Terminate } => {
+                self.row(tag::TERMINATE, |row| row.numbers([later, u64::from(*node)]));
+            }
+            Cause::Signal { node, signal: Signal::Kill } => {
+                self.request(later, NO_CLIENT, [KILL, NO_ATTEMPT], *node, &[])
+            }
+            Cause::Operate { node, operation } => {
+                self.request(later, NO_CLIENT, [OPERATE, NO_ATTEMPT], *node, &operation.encode());
+            }
             Cause::Resume { node } => self.row(tag::RESUME, |row| row.numbers([later, u64::from(*node)])),
             Cause::Deliver { message, copy, keep, alterations } => {
                 self.row(tag::DELIVER, |row| {
@@ -166,10 +186,7 @@ impl Encoder {
                 self.row(tag::SYNCED, |row| row.numbers(numbers));
             }
             Cause::Request { client, operation, attempt, to, body } => {
-                let len = body.len() as u64;
-                let numbers = [later, u64::from(*client), *operation, *attempt, u64::from(*to), len];
-                self.row(tag::REQUEST, |row| row.numbers(numbers));
-                self.bytes.extend_from_slice(body);
+                self.request(later, *client, [*operation, *attempt], *to, body);
             }
             Cause::ClientTimeout { client, operation, attempt, last } => {
                 let numbers = [later, u64::from(*client), *operation, *attempt, u64::from(*last)];
@@ -192,6 +209,12 @@ impl Encoder {
             }),
         }
         self.finish_event(Value::Cause);
+    }
+
+    fn request(&mut self, later: Micros, client: ClientId, [operation, attempt]: [u64; 2], to: NodeId, body: &[u8]) {
+        let numbers = [later, u64::from(client), operation, attempt, u64::from(to), body.len() as u64];
+        self.row(tag::REQUEST, |row| row.numbers(numbers));
+        self.bytes.extend_from_slice(body);
     }
 
     /// Writes an effect. Most callers know its kind, so only one arm remains after inlining.
@@ -475,7 +498,7 @@ impl<'a> Decoder<'a> {
             },
             tag::CRASH => Cause::Crash { node: self.narrow()? },
             tag::PAUSE => Cause::Pause { node: self.narrow()? },
-            tag::TERMINATE => Cause::Terminate { node: self.narrow()? },
+            tag::TERMINATE => Signal::Terminate.to(self.narrow()?),
             tag::RESUME => Cause::Resume { node: self.narrow()? },
             tag::DELIVER => Cause::Deliver {
                 message: self.message()?,
@@ -492,13 +515,7 @@ impl<'a> Decoder<'a> {
                 sync: self.number()?,
                 status: self.signed()?,
             },
-            tag::REQUEST => Cause::Request {
-                client: self.narrow()?,
-                operation: self.number()?,
-                attempt: self.number()?,
-                to: self.narrow()?,
-                body: self.bytes()?.to_vec(),
-            },
+            tag::REQUEST => self.request()?,
             tag::CLIENT_TIMEOUT => Cause::ClientTimeout {
                 client: self.narrow()?,
                 operation: self.number()?,
@@ -517,6 +534,25 @@ impl<'a> Decoder<'a> {
             },
             _ => return Err("it is of an unknown kind"),
         })
+    }
+
+    /// Reads a request, or the cause that it stands for.
+    fn request(&mut self) -> Result<Cause, &'static str> {
+        let client = self.narrow()?;
+        let operation = self.number()?;
+        let attempt = self.number()?;
+        let to = self.narrow()?;
+        let body = self.bytes()?;
+
+        match (client, operation, attempt) {
+            (NO_CLIENT, KILL, NO_ATTEMPT) if body.is_empty() => Ok(Signal::Kill.to(to)),
+            (NO_CLIENT, OPERATE, NO_ATTEMPT) => match Operation::decode(body) {
+                Some(operation) if operation.encode() == body => Ok(operation.on(to)),
+                _ => Err("it is an unknown action of the operator"),
+            },
+            (NO_CLIENT, ..) => Err("it is of an unknown kind"),
+            _ => Ok(Cause::Request { client, operation, attempt, to, body: body.to_vec() }),
+        }
     }
 
     fn effect(&mut self, tag: u8) -> Result<Effect<'a>, &'static str> {
@@ -615,6 +651,8 @@ mod tests {
             Cause::Wake { node: 1, boot: 2, alarm: 3 },
             Cause::Synced { node: 1, boot: 2, sync: 3, status: -1 },
             Cause::Request { client: 1, operation: 2, attempt: 3, to: 4, body: b"body".to_vec() },
+            Signal::Terminate.to(2),
+            Signal::Kill.to(3),
             Cause::ClientTimeout { client: 1, operation: 2, attempt: 3, last: true },
             Cause::Clock { node: 1, jump: i64::MIN, ppm: i32::MAX },
             Cause::Link { from: Endpoint::Client(1), to: Endpoint::Node(1), up: false },
@@ -671,7 +709,7 @@ mod tests {
         }
         assert_eq!(events, expected);
         assert_eq!(ends, encoder.ends());
-        assert_eq!(decoder.at(), 18_000, "all but the decisions moved time");
+        assert_eq!(decoder.at(), 20_000, "all but the decisions moved time");
     }
 
     #[test]
@@ -699,5 +737,21 @@ mod tests {
         for value in [0, 1, -1, i64::MIN, i64::MAX] {
             assert_eq!(unzigzag(zigzag(value)), value);
         }
+    }
+
+    #[test]
+    fn client_0_stands_only_for_known_causes() {
+        let decoded = |client, operation, attempt, body: &[u8]| {
+            let mut encoder = Encoder::default();
+            encoder.request(0, client, [operation, attempt], 2, body);
+            Decoder::new(encoder.bytes(), 0).next().unwrap().ok().and_then(|(_, event)| event.cause().cloned())
+        };
+        assert_eq!(decoded(0, 0, u64::MAX, &[]), Some(Signal::Kill.to(2)));
+        assert_eq!(decoded(0, 1, u64::MAX, &[5, 0, 0, 0]), Some(Operation::ShutsDown.on(2)));
+        assert!(matches!(decoded(1, 0, u64::MAX, &[]), Some(Cause::Request { client: 1, .. })));
+
+        assert_eq!(decoded(0, 0, 0, &[]), None);
+        assert_eq!(decoded(0, 999, u64::MAX, &[]), None);
+        assert_eq!(decoded(0, 1, u64::MAX, &[5, 1, 0, 0]), None, "an unused argument must be 0");
     }
 }

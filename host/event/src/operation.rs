@@ -7,10 +7,10 @@
 //! Requests(Remove), Confirms(Remove), ShutsDown, Installs { .. }, Requests(Add), Confirms(Add)
 //! ```
 //!
-//! Each is stored as an [input](crate::Input::Operate) of the run, about one machine. So a replay, the checkers and the
+//! Each is stored as a [cause](Cause::Operate) of the run, about one machine. So a replay, the checkers and the
 //! web page know the members without running an operator.
 
-use crate::{Endpoint, Event, FileCall, Input, Lever, NodeId, Order};
+use crate::{Cause, Endpoint, Event, FileCall, Lever, NodeId, Order};
 
 /// The membership of a server in its cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -108,8 +108,8 @@ impl MoveStage {
 }
 
 /// An action on one machine, or something that the operator has learned about it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Operation<'a> {
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Operation {
     /// The cluster file or the servers' logs show the server's membership. The second value is an alternative, if that
     /// is uncertain.
     Stands(Standing, Option<Standing>),
@@ -141,12 +141,12 @@ pub enum Operation<'a> {
     /// The machine runs the program with this index from its next start on.
     Upgrades(u8),
     /// The operator's machine gets these arguments at its next start. A zero byte separates them.
-    Runs(&'a str),
+    Runs(String),
     /// The server has not accepted a request, for this reason.
-    Refuses(&'a str),
+    Refuses(String),
     /// The server has accepted (`true`) or rejected a request that a step of the scenario has sent. The text has the
     /// request and the reply.
-    Answers(bool, &'a str),
+    Answers(bool, String),
     /// The server has listed the members. `None` if the list is right, or else a server's number with its wrong
     /// standing.
     Lists(Option<(u8, Standing)>),
@@ -154,13 +154,13 @@ pub enum Operation<'a> {
     /// client must know about it.
     FaultsBegin,
     /// raftbox asks the server's Raft library for an action. For a transfer, the text is the ID of the successor.
-    Pulls(Lever, &'a str),
+    Pulls(Lever, String),
     /// raftbox tells its own client, which runs on this machine, to send a certain operation.
     Orders(Order),
     /// With `true`, the built-in clients choose only reads from now on, and do not finish. `false` ends that.
     HoldsClients(bool),
     /// The move with this name begins or ends. The machine is the leader at its start.
-    Move(MoveStage, &'a str),
+    Move(MoveStage, String),
     /// The nth call of this kind from now on will fail, also after a restart. With 0, none will.
     FailsCall(FileCall, u8),
     /// The run ends, and the server must report its memory, its tasks and its descriptors.
@@ -173,67 +173,86 @@ const ORDERS: u8 = 17;
 /// Stands for a missing value in the binary form.
 const NONE: u8 = u8::MAX;
 
-impl<'a> Operation<'a> {
+impl Operation {
     /// Returns the operation in an event, with its machine.
     #[inline]
     #[must_use]
-    pub fn of(event: &'a Event<'_>) -> Option<(NodeId, Self)> {
-        if let Some(Input::Operate { node, operation }) = event.input() { Some((node, operation)) } else { None }
+    pub fn of<'a>(event: &'a Event<'_>) -> Option<(NodeId, &'a Self)> {
+        if let Event::Cause(Cause::Operate { node, operation }) = event { Some((*node, operation)) } else { None }
+    }
+
+    /// Returns the cause that records it for a machine.
+    #[must_use]
+    pub fn on(self, node: NodeId) -> Cause {
+        Cause::Operate { node, operation: self }
+    }
+
+    /// Returns the text that ends its binary form. It is empty for most operations.
+    #[must_use]
+    pub fn text(&self) -> &str {
+        match self {
+            Self::Runs(text)
+            | Self::Refuses(text)
+            | Self::Answers(_, text)
+            | Self::Pulls(_, text)
+            | Self::Move(_, text) => text,
+            _ => "",
+        }
     }
 
     /// Whether it can change the standing of its server.
     #[must_use]
-    pub fn is_change(self) -> bool {
+    pub fn is_change(&self) -> bool {
         matches!(self, Self::Stands(..) | Self::Reserves | Self::Requests(_) | Self::Confirms(_))
     }
 
     /// Returns its binary form: a tag, three bytes of arguments, and a text. Run files store it.
     ///
     /// For example, `Answers(true, "ok")` is `[12, 1, 0, 0, b'o', b'k']`.
-    pub(crate) fn encode(self) -> Vec<u8> {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         let standing_byte = |standing: Option<Standing>| standing.map_or(NONE, |standing| standing as u8);
-        let (head, text) = match self {
-            Self::Stands(standing, or) => ([0, standing as u8, standing_byte(or), 0], ""),
-            Self::Reserves => ([1, 0, 0, 0], ""),
-            Self::IsBusy(is_busy) => ([2, is_busy.into(), 0, 0], ""),
-            Self::Requests(change) => ([3, change as u8, 0, 0], ""),
-            Self::Confirms(change) => ([4, change as u8, 0, 0], ""),
-            Self::ShutsDown => ([5, 0, 0, 0], ""),
-            Self::SwitchesOn => ([6, 0, 0, 0], ""),
+        let head = match *self {
+            Self::Stands(standing, or) => [0, standing as u8, standing_byte(or), 0],
+            Self::Reserves => [1, 0, 0, 0],
+            Self::IsBusy(is_busy) => [2, is_busy.into(), 0, 0],
+            Self::Requests(change) => [3, change as u8, 0, 0],
+            Self::Confirms(change) => [4, change as u8, 0, 0],
+            Self::ShutsDown => [5, 0, 0, 0],
+            Self::SwitchesOn => [6, 0, 0, 0],
             Self::Installs { number, joins_as, program } => {
-                ([7, number, standing_byte(joins_as), program.unwrap_or(NONE)], "")
+                [7, number, standing_byte(joins_as), program.unwrap_or(NONE)]
             }
-            Self::ChangesAddress => ([8, 0, 0, 0], ""),
-            Self::Upgrades(program) => ([9, program, 0, 0], ""),
-            Self::Runs(text) => ([10, 0, 0, 0], text),
-            Self::Refuses(text) => ([11, 0, 0, 0], text),
-            Self::Answers(accepts, text) => ([12, accepts.into(), 0, 0], text),
-            Self::Lists(None) => ([13, 0, NONE, 0], ""),
-            Self::Lists(Some((number, standing))) => ([13, number, standing as u8, 0], ""),
-            Self::FaultsBegin => ([14, 0, 0, 0], ""),
-            Self::GivesUp(change) => ([15, change as u8, 0, 0], ""),
-            Self::Pulls(lever, successor_id) => {
+            Self::ChangesAddress => [8, 0, 0, 0],
+            Self::Upgrades(program) => [9, program, 0, 0],
+            Self::Runs(_) => [10, 0, 0, 0],
+            Self::Refuses(_) => [11, 0, 0, 0],
+            Self::Answers(accepts, _) => [12, accepts.into(), 0, 0],
+            Self::Lists(None) => [13, 0, NONE, 0],
+            Self::Lists(Some((number, standing))) => [13, number, standing as u8, 0],
+            Self::FaultsBegin => [14, 0, 0, 0],
+            Self::GivesUp(change) => [15, change as u8, 0, 0],
+            Self::Pulls(lever, _) => {
                 let [kind, argument] = lever.encode();
-                ([16, kind, argument, 0], successor_id)
+                [16, kind, argument, 0]
             }
             Self::Orders(order) => return [vec![ORDERS, 0, 0, 0], order.encode()].concat(),
-            Self::HoldsClients(holds) => ([18, holds.into(), 0, 0], ""),
-            Self::Move(stage, name) => ([19, stage as u8, 0, 0], name),
-            Self::FailsCall(call, nth) => ([20, call as u8, nth, 0], ""),
-            Self::TakesCensus => ([21, 0, 0, 0], ""),
+            Self::HoldsClients(holds) => [18, holds.into(), 0, 0],
+            Self::Move(stage, _) => [19, stage as u8, 0, 0],
+            Self::FailsCall(call, nth) => [20, call as u8, nth, 0],
+            Self::TakesCensus => [21, 0, 0, 0],
         };
-        [&head, text.as_bytes()].concat()
+        [&head, self.text().as_bytes()].concat()
     }
 
     #[cold]
     #[inline(never)]
-    pub(crate) fn decode(bytes: &'a [u8]) -> Option<Self> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let (&[kind, first, second, third], text) = bytes.split_first_chunk()?;
         if kind == ORDERS {
             return Order::decode(text).map(Self::Orders);
         }
 
-        let text = str::from_utf8(text).ok()?;
+        let text = str::from_utf8(text).ok()?.to_owned();
         let standing = |byte: u8| Standing::ALL.get(usize::from(byte)).copied();
         let change = Change::ALL.get(usize::from(first)).copied();
         Some(match kind {
@@ -266,7 +285,7 @@ impl<'a> Operation<'a> {
 
     /// Describes it for a machine, as a sentence.
     #[must_use]
-    pub fn words(self, node: NodeId) -> String {
+    pub fn words(&self, node: NodeId) -> String {
         let name = &Endpoint::of_node(node).to_string();
         // Most sentences have the name of the machine between two parts.
         let (before, after) = match self {
@@ -310,7 +329,7 @@ impl<'a> Operation<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Access, Work};
+    use crate::{Access, Encoder, Work};
 
     #[test]
     fn each_operation_survives_its_cause() {
@@ -326,22 +345,25 @@ mod tests {
             installs(None, None),
             installs(Some(Standing::Learner), Some(0)),
             Operation::Upgrades(2),
-            Operation::Runs("3\0PUT /ü"),
-            Operation::Refuses("no leader"),
-            Operation::Answers(true, "POST /a"),
+            Operation::Runs("3\0PUT /ü".into()),
+            Operation::Refuses("no leader".into()),
+            Operation::Answers(true, "POST /a".into()),
             Operation::Lists(None),
             Operation::Lists(Some((23, Standing::Spare))),
             Operation::FaultsBegin,
             Operation::TakesCensus,
-            Operation::Pulls(Lever::Transfer(2), "node-2"),
-            Operation::Pulls(Lever::Stall(Work::Saving), ""),
+            Operation::Pulls(Lever::Transfer(2), "node-2".into()),
+            Operation::Pulls(Lever::Stall(Work::Saving), "".into()),
             Operation::Orders(Order { id: 4, server: 2, key: 1, access: Access::Cas(u64::MAX, 7), insists: true }),
             Operation::HoldsClients(true),
-            Operation::Move(MoveStage::Reaches, "catch-up"),
+            Operation::Move(MoveStage::Reaches, "catch-up".into()),
             Operation::FailsCall(FileCall::Open, 3),
         ];
         for operation in plain.into_iter().chain(all) {
-            assert_eq!(Operation::of(&Event::Cause(operation.on(3))), Some((3, operation)));
+            let cause = operation.on(3);
+            let mut encoder = Encoder::default();
+            encoder.cause(0, &cause);
+            assert_eq!(encoder.event(0), Event::Cause(cause));
         }
         // An unknown change, an unknown tag, too few bytes, invalid UTF-8, the server ID 0, and a cut-off `Order`.
         for damaged in [&[3, 9, 0, 0][..], &[99, 0, 0, 0], &[1], &[10, 0, 0, 0, 0xff], &[7, 0, 0, 0], &[17, 0, 0, 0, 1]]

@@ -4,6 +4,8 @@
 //! copies are ten times smaller than those of a `BTreeMap`. An insertion moves all later keys, so use them for few
 //! keys, or for keys that mostly grow.
 
+#![allow(missing_docs, reason = "the methods mean the same as those of the standard library")]
+
 use std::borrow::Borrow;
 use std::cmp::Ordering;
 

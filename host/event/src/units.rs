@@ -15,7 +15,12 @@ type ErrorText = String;
 /// The reason why a text is no valid time or size.
 pub enum QuantityError {
     /// The text has none of the valid `forms`.
-    Malformed { forms: &'static str, examples: String },
+    Malformed {
+        /// The valid forms, in words.
+        forms: &'static str,
+        /// Some valid texts.
+        examples: String,
+    },
     /// The number does not fit into 64 bits.
     TooLarge,
     /// The number is no multiple of this smallest unit.

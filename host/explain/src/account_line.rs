@@ -70,6 +70,7 @@ pub struct Line {
 }
 
 impl Line {
+    /// Creates a line about an event.
     #[must_use]
     pub fn new(EventRef { event, at }: EventRef, mark: char, text: &str) -> Self {
         Self {

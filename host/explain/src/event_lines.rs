@@ -45,8 +45,8 @@ use super::phrases::{
 use raftbox_abi::note::Body;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_event::{
-    Cause, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FileName, Input, Lever, MessageName, Micros,
-    NodeId, Survivor, SyncedBytes, one_line,
+    Cause, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FileName, Lever, MessageName, Micros, NodeId,
+    Survivor, SyncedBytes, one_line,
 };
 use raftbox_observe::Observed;
 use raftbox_observe::log_line::without_colours;
@@ -107,7 +107,7 @@ fn subject_name(event: &Event<'_>) -> String {
         Event::Cause(Cause::Deliver { message, .. } | Cause::Lose { message, .. })
         | Event::Effect(Effect::Sent { message, .. }) => format!("{}→{}", message.from, message.to),
         Event::Cause(Cause::Link { from, to, .. }) => format!("{from}→{to}"),
-        Event::Cause(cause) if let Input::Request { client, to, .. } = cause.input() => format!("C{client}→S{to}"),
+        &Event::Cause(Cause::Request { client, to, .. }) => format!("C{client}→S{to}"),
         Event::Cause(Cause::ClientTimeout { client, .. }) | Event::Effect(Effect::Received { client, .. }) => {
             format!("C{client}")
         }
@@ -235,18 +235,17 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
     }
 
     fn cause_details(&mut self, cause: &Cause) -> String {
-        match cause.input() {
-            Input::Boot { survivors, .. } => describe_survivors(survivors),
-            Input::Operate { node, operation } => operation.words(node),
+        match *cause {
+            Cause::Boot { ref survivors, .. } => describe_survivors(survivors),
+            Cause::Operate { node, ref operation } => operation.words(node),
             // The other columns say all about these.
-            Input::Crash { .. }
-            | Input::Pause { .. }
-            | Input::Signal { .. }
-            | Input::Unknown { .. }
-            | Input::Resume { .. }
-            | Input::Link { .. } => String::new(),
+            Cause::Crash { .. }
+            | Cause::Pause { .. }
+            | Cause::Signal { .. }
+            | Cause::Resume { .. }
+            | Cause::Link { .. } => String::new(),
 
-            Input::Deliver { message, copy, keep, alterations } => {
+            Cause::Deliver { message, copy, keep, ref alterations } => {
                 let mut detail = self.recall_message(message, keep);
                 if copy > 0 {
                     detail += &format!(" (copy {copy})");
@@ -256,26 +255,26 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
                 }
                 detail
             }
-            Input::Lose { message, keep } => self.recall_message(message, keep) + if keep { " (for now)" } else { "" },
+            Cause::Lose { message, keep } => self.recall_message(message, keep) + if keep { " (for now)" } else { "" },
 
-            Input::Wake { alarm, .. } => format!("alarm {alarm} rings"),
-            Input::Synced { sync, status: 0, .. } => format!("sync {sync}"),
-            Input::Synced { sync, status, .. } => format!("sync {sync} fails with status {status}"),
+            Cause::Wake { alarm, .. } => format!("alarm {alarm} rings"),
+            Cause::Synced { sync, status: 0, .. } => format!("sync {sync}"),
+            Cause::Synced { sync, status, .. } => format!("sync {sync} fails with status {status}"),
 
-            Input::Request { operation, attempt, body, .. } => {
+            Cause::Request { operation, attempt, ref body, .. } => {
                 format!("{} (operation {operation}, attempt {attempt})", describe_request(body))
             }
-            Input::ClientTimeout { operation, attempt, last: is_last_attempt, .. } => {
+            Cause::ClientTimeout { operation, attempt, last: is_last_attempt, .. } => {
                 let consequence = if is_last_attempt { "; gives up" } else { "" };
                 format!("for operation {operation}, attempt {attempt}{consequence}")
             }
 
-            Input::Clock { jump, ppm, .. } => clock(jump, ppm),
+            Cause::Clock { jump, ppm, .. } => clock(jump, ppm),
             // A decision is a fault in the middle of a turn, while a node reacts to one input.
-            Input::Decide { decision: Decision::Crash, n, .. } => format!("during a turn, after effect {n}"),
-            Input::Decide { decision: Decision::Chance { site }, .. } => format!("fault point {site} fired"),
-            Input::Decide { decision, .. } => decision.words(),
-            Input::Disk { node, fault } => fault.describe(&|file| self.file_name(node, file)),
+            Cause::Decide { decision: Decision::Crash, n, .. } => format!("during a turn, after effect {n}"),
+            Cause::Decide { decision: Decision::Chance { site }, .. } => format!("fault point {site} fired"),
+            Cause::Decide { decision, .. } => decision.words(),
+            Cause::Disk { node, fault } => fault.describe(&|file| self.file_name(node, file)),
         }
     }
 
@@ -347,7 +346,7 @@ mod tests {
     #[test]
     fn people_see_whether_raftbox_or_the_operator_acts() {
         for (operation, word) in
-            [(Operation::Pulls(Lever::Snapshot, ""), "raftbox"), (Operation::ShutsDown, "operator")]
+            [(Operation::Pulls(Lever::Snapshot, String::new()), "raftbox"), (Operation::ShutsDown, "operator")]
         {
             let event = &Event::Cause(operation.on(1));
             let mut line = Text::new(|_: &[u8]| None).line(&Observed { index: 0, at: 0, event, note: None });

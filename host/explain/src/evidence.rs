@@ -359,7 +359,7 @@ impl Evidence {
             Event::Effect(ref effect) if let Some((node, lever)) = Lever::performed_in(effect) => {
                 self.levers.push(LeverEvent { moment, node, lever, is_performed: true });
             }
-            _ if let Some((node, Operation::Pulls(lever, _))) = Operation::of(observed.event) => {
+            _ if let Some((node, &Operation::Pulls(lever, _))) = Operation::of(observed.event) => {
                 self.levers.push(LeverEvent { moment, node, lever, is_performed: false });
             }
             Event::Effect(Effect::Exited { node, code }) => self.exits.push(Exit { moment, node, code }),

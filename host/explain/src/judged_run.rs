@@ -386,9 +386,7 @@ impl<'a> FieldReader<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::compat::account::Account;
     use raftbox_check::LINEARIZABILITY;
-    use raftbox_check::Verdict;
     use raftbox_check::programs::HISTORY;
 
     #[test]
@@ -396,12 +394,13 @@ mod tests {
         let entry = |tone, text: &str| Entry { event: 7, at: 9, mark: '✗', tone, text: text.into() };
         let operation =
             |answered| Printed { process: 2, asked: 3, answered, words: "get".into(), answer: "\"1\"".into() };
-        let account = Account {
+        let violation = Breach::new(LINEARIZABILITY, EventRef { event: 5, at: 6 }, "old value".to_owned());
+        let account = JudgedRun {
             story: vec![entry(Tone::Bad, "S1 crashes; its files are lost"), entry(Tone::Faint, "S2 ends")],
-            verdicts: vec![
-                (PROGRAMS, Verdict::Pass),
-                (LINEARIZABILITY, Verdict::Violated { event: 5, at: 6, what: "old value".into() }),
-                (HISTORY, Verdict::Unknown { why: "no answer".into() }),
+            rulings: vec![
+                Ruling::new(PROGRAMS, Status::Held),
+                Ruling::new(LINEARIZABILITY, violation.into()),
+                Ruling::new(HISTORY, Status::Unknown("no answer".into())),
             ],
             history: vec![operation(Some(4)), operation(None)],
             contradiction: Some(Contradiction {
@@ -410,9 +409,18 @@ mod tests {
                 conflict: vec![1, 2],
                 seen: vec![0],
             }),
+            ..JudgedRun::default()
         };
-        assert_eq!(Account::read(&account.write()), account);
+        let read = JudgedRun::read(&account.write());
+        let verdicts = |run: &JudgedRun| Vec::from_iter(run.rulings.iter().map(Ruling::verdict));
+        assert_eq!(verdicts(&read), verdicts(&account));
+        assert_eq!(
+            (read.story, read.history, read.contradiction),
+            (account.story, account.history, account.contradiction)
+        );
+
         // An unknown tag, and a violation and a sentence without their fields.
-        assert_eq!(Account::read("z\nv\ns"), Account::read(&Account::read("z\nv\ns").write()));
+        let incomplete = JudgedRun::read("z\nv\ns").write();
+        assert_eq!(JudgedRun::read(&incomplete).write(), incomplete);
     }
 }

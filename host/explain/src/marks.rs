@@ -8,7 +8,7 @@
 
 use raftbox_abi::client::Reply;
 use raftbox_abi::note::Body;
-use raftbox_event::{Cause, Connection, Decision, Effect, Event, Input, Operation};
+use raftbox_event::{Cause, Connection, Decision, Effect, Event, Operation};
 use raftbox_observe::Observed;
 
 /// The meaning of a line, as a hint for its colour. The mark or the words always show it too.
@@ -56,29 +56,28 @@ pub(super) fn is_action_of_raftbox(event: &Event<'_>) -> bool {
 }
 
 fn cause_marking(cause: &Cause) -> Marking {
-    match cause.input() {
-        Input::Boot { .. } => ('▲', "boots", Tone::Good),
-        Input::Crash { .. } | Input::Decide { decision: Decision::Crash, .. } => ('✗', "crashes", Tone::Bad),
-        Input::Pause { .. } => ('‖', "pauses", Tone::Bad),
-        Input::Signal { signal, .. } => ('✗', signal.name(), Tone::Bad),
-        Input::Resume { .. } => ('▲', "goes on", Tone::Good),
-        Input::Deliver { .. } => ('●', "arrives", Tone::Plain),
-        Input::Lose { .. } => ('✗', "lost", Tone::Bad),
-        Input::Wake { .. } => ('·', "wakes", Tone::Faint),
-        Input::Synced { status: 0, .. } => ('✓', "synced", Tone::Faint),
-        Input::Synced { .. } => ('✗', "not synced", Tone::Bad),
-        Input::Operate { .. } => ('◇', "operator", Tone::Plain),
-        Input::Unknown { .. } => ('·', "unknown", Tone::Faint),
-        Input::Request { .. } => ('→', "asks", Tone::Plain),
-        Input::ClientTimeout { .. } => ('✗', "waited", Tone::Bad),
-        Input::Clock { .. } => ('·', "clock", Tone::Bad),
-        Input::Link { up: true, .. } => ('✓', "heals", Tone::Good),
-        Input::Link { up: false, .. } => ('✗', "is cut", Tone::Bad),
-        Input::Disk { fault, .. } if fault.mends() => ('✓', "disk", Tone::Good),
-        Input::Disk { .. } => ('✗', "disk", Tone::Bad),
-        Input::Decide { decision: Decision::Chance { .. }, .. } => ('·', "chance", Tone::Plain),
-        Input::Decide { decision: Decision::Failed { .. }, .. } => ('✗', "not done", Tone::Bad),
-        Input::Decide { decision: Decision::Misdirected { .. }, .. } => ('✗', "misled", Tone::Bad),
+    match *cause {
+        Cause::Boot { .. } => ('▲', "boots", Tone::Good),
+        Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. } => ('✗', "crashes", Tone::Bad),
+        Cause::Pause { .. } => ('‖', "pauses", Tone::Bad),
+        Cause::Signal { signal, .. } => ('✗', signal.name(), Tone::Bad),
+        Cause::Resume { .. } => ('▲', "goes on", Tone::Good),
+        Cause::Deliver { .. } => ('●', "arrives", Tone::Plain),
+        Cause::Lose { .. } => ('✗', "lost", Tone::Bad),
+        Cause::Wake { .. } => ('·', "wakes", Tone::Faint),
+        Cause::Synced { status: 0, .. } => ('✓', "synced", Tone::Faint),
+        Cause::Synced { .. } => ('✗', "not synced", Tone::Bad),
+        Cause::Operate { .. } => ('◇', "operator", Tone::Plain),
+        Cause::Request { .. } => ('→', "asks", Tone::Plain),
+        Cause::ClientTimeout { .. } => ('✗', "waited", Tone::Bad),
+        Cause::Clock { .. } => ('·', "clock", Tone::Bad),
+        Cause::Link { up: true, .. } => ('✓', "heals", Tone::Good),
+        Cause::Link { up: false, .. } => ('✗', "is cut", Tone::Bad),
+        Cause::Disk { fault, .. } if fault.mends() => ('✓', "disk", Tone::Good),
+        Cause::Disk { .. } => ('✗', "disk", Tone::Bad),
+        Cause::Decide { decision: Decision::Chance { .. }, .. } => ('·', "chance", Tone::Plain),
+        Cause::Decide { decision: Decision::Failed { .. }, .. } => ('✗', "not done", Tone::Bad),
+        Cause::Decide { decision: Decision::Misdirected { .. }, .. } => ('✗', "misled", Tone::Bad),
     }
 }
 

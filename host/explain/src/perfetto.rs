@@ -12,7 +12,7 @@
 use crate::event_lines::Text;
 use crate::evidence::Evidence;
 use crate::view;
-use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Input, Micros, NodeId};
+use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Micros, NodeId};
 use raftbox_observe::{EventRef, Observed};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -191,7 +191,7 @@ pub fn write<'a>(
 
         // The track shows the machine already, but not the other end of a link.
         let is_on_link = matches!(track, Track::Messages)
-            || matches!(event.input(), Some(Input::Link { .. } | Input::Request { .. }));
+            || matches!(event.cause(), Some(&Cause::Link { .. } | &Cause::Request { .. }));
         let name = if is_on_link {
             format!("{} {} {}", line.what, line.who, line.detail)
         } else {

@@ -109,12 +109,14 @@ pub struct FileChange {
     pub moment: EventRef,
     /// The path of the file right after it.
     pub path: String,
+    /// The kind of the change.
     pub kind: ChangeKind,
 }
 
 /// The way in which a program has changed a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeKind {
+    /// Bytes were written.
     Write,
     /// It set a smaller size.
     Truncate,
@@ -122,6 +124,7 @@ pub enum ChangeKind {
     Extend,
     /// It created the file, or another hard link to it.
     Create,
+    /// The file got another name.
     Rename,
 }
 

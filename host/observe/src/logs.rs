@@ -431,7 +431,7 @@ impl Logs {
             }
             _ if let Some((_, fact)) = RaftFact::of(event) => self.read_fact(node, &fact),
             // The machine gets a new server, which inherits nothing from an earlier one.
-            _ if let Some((_, Operation::Installs { number, .. })) = Operation::of(event) => {
+            _ if let Some((_, &Operation::Installs { number, .. })) = Operation::of(event) => {
                 *log = ServerLog { number: Some(number.into()), ..ServerLog::default() };
                 None
             }

@@ -146,8 +146,8 @@ impl Roster {
     }
 
     /// Processes an operation on a machine.
-    pub fn apply(&mut self, at: Micros, node: NodeId, operation: Operation<'_>) {
-        match operation {
+    pub fn apply(&mut self, at: Micros, node: NodeId, operation: &Operation) {
+        match *operation {
             Operation::IsBusy(is_busy) => self.is_busy = is_busy,
             Operation::HoldsClients(holds) => self.holds_clients = holds,
             Operation::FaultsBegin => self.faults_began = Some(at),
@@ -156,7 +156,7 @@ impl Roster {
         }
 
         let Some(server) = self.servers.get_mut(node_index(node)) else { return };
-        match operation {
+        match *operation {
             Operation::Stands(standing, alternative) => {
                 server.standing = standing;
                 server.or = alternative;
@@ -244,16 +244,16 @@ mod tests {
             [&[1, 2][..], &[1, 4, 5], &[1, 2, 4]]
                 .map(|some| roster.is_majority(machines, some.iter().copied().collect()))
         };
-        roster.apply(0, 4, Operation::Stands(Standing::Learner, None));
-        roster.apply(0, 5, Operation::Reserves);
+        roster.apply(0, 4, &Operation::Stands(Standing::Learner, None));
+        roster.apply(0, 5, &Operation::Reserves);
         assert_eq!(majorities(&roster), [true, false, true]);
         assert_eq!(roster.words(machines), "the voters are S1, S2 and S3, and the learner is S4");
-        roster.apply(1, 4, Operation::Requests(Change::Promote));
+        roster.apply(1, 4, &Operation::Requests(Change::Promote));
         assert_eq!(majorities(&roster), [false, false, true]);
-        roster.apply(2, 4, Operation::Confirms(Change::Promote));
-        roster.apply(3, 3, Operation::Requests(Change::Remove));
+        roster.apply(2, 4, &Operation::Confirms(Change::Promote));
+        roster.apply(3, 3, &Operation::Requests(Change::Remove));
         assert_eq!(majorities(&roster), [false, false, true]);
-        roster.apply(4, 3, Operation::Confirms(Change::Remove));
+        roster.apply(4, 3, &Operation::Confirms(Change::Remove));
         assert_eq!(majorities(&roster), [true, true, true]);
     }
 }

@@ -23,7 +23,7 @@ use crate::backlog::{Backlog, OnFile};
 use raftbox_abi::boundary::SECTOR;
 use raftbox_event::sorted::Map;
 use raftbox_event::{
-    Cause, Decision, DiskFault, Effect, Event, Input, Survivor, SyncScope, SyncedBytes, node_index, sectors_of,
+    Cause, Decision, DiskFault, Effect, Event, Survivor, SyncScope, SyncedBytes, node_index, sectors_of,
 };
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -192,7 +192,7 @@ pub fn follow<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event:
             }
         }
         // A client's request is frequent too.
-        Event::Cause(cause) if let Input::Request { .. } = cause.input() => {}
+        Event::Cause(Cause::Request { .. }) => {}
         _ => follow_rare_event(nodes, disk, event),
     }
 }

@@ -63,6 +63,15 @@ pub struct Expectations {
     pub not_applicable: Option<NotApplicable>,
 }
 
+impl Expectations {
+    /// Returns the results, and then the remark about facts that do not apply. The JSON of a run has this list.
+    #[must_use]
+    pub fn listed(&self) -> Vec<Expectation> {
+        let remark = self.not_applicable.as_ref().map(|facts| Expectation { what: facts.remark(), is: None });
+        self.results.iter().cloned().chain(remark).collect()
+    }
+}
+
 /// Expected facts that are unmet because the nodes lack something, for example a report of their commit index. They are
 /// neither a failure nor a success.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,7 +81,7 @@ pub struct NotApplicable {
 }
 
 /// The start of the remark about such facts.
-pub(crate) const NOT_APPLICABLE: &str = "not applicable: ";
+const NOT_APPLICABLE: &str = "not applicable: ";
 
 impl NotApplicable {
     /// Returns the sentence for a report.

@@ -127,7 +127,9 @@ pub fn profile_text<'a>(profiles: &[(&str, &'a str)], name: &str) -> Result<&'a 
 /// The texts of built-in scenarios and profiles: the current ones, or those of a release.
 #[derive(Clone, Copy)]
 pub struct Library<'a> {
+    /// The name and the text of each scenario.
     pub scenarios: &'a [(&'a str, &'a str)],
+    /// The name and the text of each profile.
     pub profiles: &'a [(&'a str, &'a str)],
 }
 

@@ -50,8 +50,8 @@ use raftbox_abi::boundary::TRANSFER_BYTES_MAX;
 use raftbox_abi::client::Attempt;
 use raftbox_event::clock::Clock;
 use raftbox_event::{
-    Alteration, Cause, ClientId, DiskFault, Effect, Encoder, Endpoint, Input, MessageName, Micros, Moot, NodeId,
-    Operation, Signal, Survivor,
+    Alteration, Cause, ClientId, DiskFault, Effect, Encoder, Endpoint, MessageName, Micros, Moot, NodeId, Operation,
+    Signal, Survivor,
 };
 pub use raftbox_scenario::setup::{Boots, Setup};
 use std::rc::Rc;
@@ -343,16 +343,16 @@ impl<E: Engine<Turn>> World<E> {
     /// Passes a cause to the function for its kind.
     #[inline]
     fn dispatch(&mut self, cause: &Cause) -> Result<Applied, Abort> {
-        match cause.input() {
-            Input::Boot { node, survivors } => self.boot(node, survivors),
-            Input::Deliver { message, keep, alterations, .. } => self.deliver(message, keep, alterations),
-            Input::Wake { node, boot, alarm } => self.wake(node, boot, alarm),
-            Input::Synced { node, boot, sync, status } => self.complete_sync(node, boot, sync, status),
-            Input::Signal { node, signal } => self.signal(node, signal),
-            Input::Operate { node, operation: Operation::Orders(order) } => {
+        match *cause {
+            Cause::Boot { node, ref survivors } => self.boot(node, survivors),
+            Cause::Deliver { message, keep, ref alterations, .. } => self.deliver(message, keep, alterations),
+            Cause::Wake { node, boot, alarm } => self.wake(node, boot, alarm),
+            Cause::Synced { node, boot, sync, status } => self.complete_sync(node, boot, sync, status),
+            Cause::Signal { node, signal } => self.signal(node, signal),
+            Cause::Operate { node, operation: Operation::Orders(order) } => {
                 self.fill_inbox(node, &|inbox| inbox.orders.push(order))
             }
-            Input::Operate { node, operation: Operation::TakesCensus } => {
+            Cause::Operate { node, operation: Operation::TakesCensus } => {
                 self.fill_inbox(node, &|inbox| inbox.wants_census = true)
             }
             _ => Ok(self.apply_without_turn(cause)),
@@ -573,57 +573,58 @@ impl<E: Engine<Turn>> World<E> {
     /// Applies a cause that gives no node a turn.
     #[inline(never)]
     fn apply_without_turn(&mut self, cause: &Cause) -> Applied {
-        match cause.input() {
-            Input::Crash { node } => {
+        match *cause {
+            Cause::Crash { node } => {
                 // The disk stays as it is. The next boot says which unsynced writes have survived.
                 let index = self.require_up(node)?;
                 self.slots[index].state = State::Down;
             }
-            Input::Pause { node } => {
+            Cause::Pause { node } => {
                 let index = self.require_up(node)?;
                 if self.slots[index].state == State::Paused {
                     return Err(Moot::NodePaused);
                 }
                 self.slots[index].state = State::Paused;
             }
-            Input::Resume { node } => {
+            Cause::Resume { node } => {
                 let index = self.require_up(node)?;
                 if self.slots[index].state == State::Up {
                     return Err(Moot::NodeRunning);
                 }
                 self.slots[index].state = State::Up;
             }
-            Input::Lose { message, keep } => {
+            Cause::Lose { message, keep } => {
                 let message = self.turn().mail.take(message, keep).ok_or(Moot::NoSuchMessage)?;
                 self.turn().mail.recycle(message);
             }
-            Input::Request { client, operation, attempt, to, body } => {
+            Cause::Request { client, operation, attempt, to, ref body } => {
                 self.send_request(client, to, Attempt { operation, attempt }, body)?;
             }
-            Input::Clock { node, jump, ppm } => {
+            Cause::Clock { node, jump, ppm } => {
                 let index = self.require_node(node)?;
                 let now = self.now;
                 self.slots[index].clock.set(now, jump, ppm);
                 // A program's monotonic clock gets the drift, but never jumps.
                 self.context(index).steady.set(now, 0, ppm);
             }
-            Input::Disk { node, fault } => self.apply_disk_fault(node, fault)?,
-            Input::Operate { node, operation: Operation::Pulls(lever, successor_id) } => {
+            Cause::Disk { node, fault } => self.apply_disk_fault(node, fault)?,
+            Cause::Operate { node, operation: Operation::Pulls(lever, ref successor_id) } => {
                 let index = self.require_up(node)?;
                 // A lever makes a server's Raft library act, for example take a snapshot.
                 self.context(index).inbox.add_lever(lever, successor_id);
             }
-            Input::Operate { node, operation: Operation::FailsCall(call, nth) } => {
+            Cause::Operate { node, operation: Operation::FailsCall(call, nth) } => {
                 let index = self.slot_index(node).ok_or(Moot::NoSuchEndpoint)?;
                 self.context(index).calls_until_failure[call as usize] = nth;
             }
             // The operator of programs prepares its next command, or records a change of the servers.
-            Input::Operate { operation: Operation::Runs(args), .. } => args.clone_into(&mut self.turn().operator_args),
-            Input::Operate { node, operation } => {
+            Cause::Operate { operation: Operation::Runs(ref args), .. } => {
+                args.clone_into(&mut self.turn().operator_args)
+            }
+            Cause::Operate { node, ref operation } => {
                 let now = self.now;
                 self.turn().roster.apply(now, node, operation);
             }
-            Input::Unknown { .. } => return Err(Moot::NoSuchEndpoint),
             // The other causes, such as a cut link, are only recorded. The scheduler decides which messages arrive.
             _ => {}
         }

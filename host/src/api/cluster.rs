@@ -15,7 +15,7 @@ use raftbox_sim::bug;
 use raftbox_sim::simulation::Record;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files::{self, Sealed};
-use raftbox_tools::hunt::{self, DETERMINISM, cores, judge};
+use raftbox_tools::hunt::{DETERMINISM, cores, judge};
 use raftbox_tools::shrink::{Progress, told};
 use std::ops::Range;
 use std::path::Path;
@@ -189,11 +189,6 @@ impl Cluster {
     /// # Errors
     /// If a node does not build, or cannot run. The same holds for all methods below.
     pub fn run(&self, seed: u64) -> Result<Outcome, Error> {
-        Ok(self.judge(seed)?.store())
-    }
-
-    /// Runs one seed, and returns the internal form of its outcome, which has the details of each violation.
-    fn judge(&self, seed: u64) -> Result<hunt::Outcome, Error> {
         self.with_seed(seed, |built| {
             Ok(with_engine!(built.nodes.engine()?, |engine| judge(engine, &built.header(seed)))?)
         })
@@ -208,9 +203,9 @@ impl Cluster {
     /// is no violation. This runs the seed up to three times.
     pub fn account(&self, seed: u64) -> Result<Option<FailureAccount>, Error> {
         self.with_seed(seed, |built| {
-            let outcome = self.judge(seed)?;
-            let Some(breach) = first_breach(&outcome.failures) else { return Ok(None) };
-            Ok(built.nodes.account(&built.header(seed), breach, &outcome.failures, &self.environment, &ENDS_SEEDS)?)
+            let outcome = self.run(seed)?;
+            let Some(breach) = first_breach(&outcome.broken) else { return Ok(None) };
+            Ok(built.nodes.account(&built.header(seed), breach, &outcome.broken, &self.environment, &ENDS_SEEDS)?)
         })
     }
 
@@ -275,16 +270,16 @@ impl Cluster {
                 let nodes = Nodes::from_run_file(file.as_ref(), &run, None, &Environment::of_library())?;
                 nodes.replay(&run, Keep::Nothing)?
             };
-            let mut outcome = hunt::Outcome::of(&run.header(), &record, None);
+            let mut outcome = Outcome::of(&run.header(), &record, None);
 
             // The digest is a hash of all events, so it shows any difference between the two runs.
             if let Some(recorded) = run.head.digest
                 && recorded != outcome.digest
             {
                 let what = format!("the file has the digest {recorded}; `raftbox replay` shows the first difference");
-                outcome.failures.insert(0, Failure::new(DETERMINISM, Some(0), what));
+                outcome.broken.insert(0, Failure::new(DETERMINISM, Some(0), what));
             }
-            Ok(outcome.store())
+            Ok(outcome)
         })
     }
 }

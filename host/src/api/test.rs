@@ -117,8 +117,7 @@ impl Test {
                 return Err(wrong(format!("{}: {}", self.path.display(), gap.message)));
             }
 
-            // `store` converts the internal type to the exported one.
-            Ok(outcome.store())
+            Ok(outcome)
         })
     }
 

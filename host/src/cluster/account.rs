@@ -9,8 +9,7 @@
 
 use super::nodes::{Engine, Nodes, with_engine};
 use crate::environment::{ENDS_SEEDS, Environment};
-use raftbox_check::Caveat;
-use raftbox_check::{Breach, LINEARIZABILITY};
+use raftbox_check::{Breach, Caveat, LINEARIZABILITY};
 use raftbox_event::trace::Keep;
 use raftbox_event::{EventNumber, NodeId};
 use raftbox_explain::evidence::Evidence;
@@ -148,7 +147,7 @@ impl Nodes {
         let outcome =
             self.engine().and_then(|engine| with_engine!(engine, |engine| judge_until(engine, &changed, interrupted)));
         if let Some(outcome) = unless_interrupted(outcome, interrupted)? {
-            account.add_ext4_trial(&outcome.failures);
+            account.add_ext4_trial(&outcome.broken);
         }
         Ok(())
     }

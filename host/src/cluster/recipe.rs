@@ -29,9 +29,9 @@ use crate::pack::{self, PackedNodes};
 use crate::paths::{folder_of, is_scenario_file};
 use raftbox_event::SERVERS_MAX;
 use raftbox_scenario::builds::is_module;
-use raftbox_scenario::compat::lesson::LessonFile;
 use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_scenario::placeholder::fill_node;
+use raftbox_scenario::teaching::Lesson;
 use raftbox_scenario::{
     OwnFile, PROFILES, Pace, Program, Scenario, Setting, Source, WrongKey, node_settings, profile_text,
 };
@@ -73,7 +73,7 @@ impl ScenarioFile {
         let Self { path, text, variant } = self;
         let (mut scenario, seed) = match Scenario::read_seeded(path, text, variant.as_deref(), profile) {
             Ok(parsed) => parsed,
-            Err(_) if LessonFile::is_one(text) => {
+            Err(_) if Lesson::is_one(text) => {
                 return Err(wrong(format!("{path}: this is a lesson, not a scenario; `raftbox lesson` runs it")));
             }
             Err(mistake) => return Err(wrong(mistake.to_string())),

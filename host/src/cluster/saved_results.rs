@@ -127,7 +127,7 @@ impl Nodes {
         assert_eq!(file.head.body, Body::Events, "a saved run of programs has all its events");
 
         let scenario = &header.plan.scenario;
-        let failures = &Outcome::of(header, record, None).failures;
+        let failures = &Outcome::of(header, record, None).broken;
         let mut accounts = Vec::new();
         for breach in examples::to_explain_in_run(scenario, failures) {
             let account = match known.iter().find(|account| account.breach == *breach) {

@@ -122,7 +122,7 @@ impl CalmRun {
         run.has_history = record.checkers.programs().is_some_and(|programs| programs.entries() > 0);
         run.has_leader_rule = logs.has_leader_rule();
         run.duration = record.trace.at();
-        run.failures = Outcome::of(&header, record, None).failures;
+        run.failures = Outcome::of(&header, record, None).broken;
         Ok(run)
     }
 

@@ -19,9 +19,8 @@ use crate::environment::Environment;
 use raftbox_check::history::linearizability::drawing::escaped;
 use raftbox_guest_build::script::{PAGE_PATH, Unbuilt};
 use raftbox_scenario::Scenario;
-use raftbox_scenario::compat::lesson::LessonFile;
 use raftbox_scenario::plan::sha256;
-use raftbox_scenario::teaching::LESSONS;
+use raftbox_scenario::teaching::{LESSONS, Lesson};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use serde_json::{Value, json};
@@ -80,7 +79,7 @@ pub(crate) fn sources(path: &Path) -> Result<Vec<PathBuf>, Error> {
 
 /// A scenario is a TOML file too, so this looks at the content.
 fn is_lesson(file: &Path) -> Result<bool, Error> {
-    Ok(is_toml(file) && LessonFile::is_one(&files::read_scenario(file)?))
+    Ok(is_toml(file) && Lesson::is_one(&files::read_scenario(file)?))
 }
 
 /// Returns the name of a file in URLs: `My Café.toml` becomes `our-my-cafe9`, since `é` is U+00E9.

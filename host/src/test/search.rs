@@ -180,7 +180,7 @@ struct OutcomeBuilder {
 
 impl OutcomeBuilder {
     fn new(seed: u64) -> Self {
-        let outcome = Outcome { seed, digest: Digest(0), events: 0, failures: Vec::new(), tally: Tally::default() };
+        let outcome = Outcome { seed, digest: Digest(0), events: 0, broken: Vec::new(), tally: Tally::default() };
         Self { outcome, census: Census::default() }
     }
 
@@ -197,7 +197,7 @@ impl OutcomeBuilder {
         // With the rotation, the order of the programs counts, and two equal digests do not cancel out.
         outcome.digest = Digest(outcome.digest.0.rotate_left(1) ^ run.digest().0);
         outcome.events += run.clock_reads;
-        outcome.failures.extend(failures);
+        outcome.broken.extend(failures);
 
         // Each assertion has two counts: how often it was evaluated, and how often it was true.
         for (name, counts) in &run.assertions {
@@ -226,7 +226,7 @@ impl OutcomeBuilder {
 
     /// Returns the outcome. Failures of determinism come first, and the others keep their order.
     fn finish(mut self) -> Outcome {
-        self.outcome.failures.sort_by_key(|failure| failure.property != DETERMINISM);
+        self.outcome.broken.sort_by_key(|failure| failure.property != DETERMINISM);
         self.outcome.tally.recorded.merge(&count::scope(&self.census));
         self.outcome
     }

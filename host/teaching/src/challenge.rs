@@ -226,7 +226,7 @@ mod tests {
     fn solution() -> Plan {
         let challenge = Challenge::built_in("two-truths").unwrap();
         let scenario = Scenario::built_in(&challenge.scenario(), None).unwrap();
-        Plan { scenario, seed: SEED, interventions: challenge.goal.steps() }
+        Plan { scenario, seed: SEED, interventions: challenge.goal.by.clone() }
     }
 
     fn changes(change: impl FnOnce(&mut Plan)) -> Vec<String> {

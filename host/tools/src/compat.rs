@@ -4,12 +4,9 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `failures` | `Outcome`, `Cause` and `Verdict`, whose failures are text |
 //! | `formats` | the quirks of old run files and share links |
 //! | `ledgers` | the quirks of old ledgers, and the names that runs had in them |
 
-#[cfg(not(target_family = "wasm"))]
-pub mod failures;
 pub mod formats;
 #[cfg(not(target_family = "wasm"))]
 pub(crate) mod ledgers;

@@ -58,12 +58,18 @@ pub struct Outcome {
     /// The number of events.
     pub events: u64,
     /// The failures, the earliest first. Empty if the run passed.
-    pub failures: Vec<Failure>,
+    pub broken: Vec<Failure>,
     /// The counts of its events.
     pub tally: Tally,
 }
 
 impl Outcome {
+    /// Returns the failures of the run.
+    #[must_use]
+    pub fn failures(&self) -> &[Failure] {
+        &self.broken
+    }
+
     /// Judges a run that has ended. `expectations` is `None` for the replay of a recorded run.
     #[must_use]
     pub fn of(header: &Header, record: &Record, expectations: Option<&[Expectation]>) -> Self {
@@ -79,13 +85,13 @@ impl Outcome {
         let digest = record.trace.digest();
         let events = record.trace.events();
         let failures = failures(&header.plan.scenario, expectations, rulings, events.saturating_sub(1));
-        Self { seed: header.plan.seed, digest, events, failures, tally: Tally::default() }
+        Self { seed: header.plan.seed, digest, events, broken: failures, tally: Tally::default() }
     }
 
     /// Whether the run passed.
     #[must_use]
     pub fn is_well(&self) -> bool {
-        self.failures.is_empty()
+        self.broken.is_empty()
     }
 }
 
@@ -272,7 +278,7 @@ pub fn judge_twice_until<E: Engine<Turn>>(
 
     let Some(mut outcome) = judge_until(Rc::clone(&engines[0]), header, interrupted)? else { return Ok(None) };
     let what = format!("two runs of this seed differ: `{one}` and `{other}`");
-    outcome.failures.insert(0, Failure::new(DETERMINISM, Some(event), what));
+    outcome.broken.insert(0, Failure::new(DETERMINISM, Some(event), what));
     Ok(Some(outcome))
 }
 

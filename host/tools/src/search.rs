@@ -46,7 +46,6 @@ use crate::error::{Error, wrong};
 use crate::hunt::{Hunt, Outcome, cores};
 use collector::Collector;
 use ledger_writer::{EarlierResults, LedgerWriter};
-use raftbox_scenario::compat::released::failures::Broken;
 use raftbox_scenario::judgement::Failure;
 use raftbox_sim::bug;
 use raftbox_sim::engine::Abort;
@@ -126,6 +125,7 @@ impl Settings {
 }
 
 impl<'a> Search<'a> {
+    /// Creates a search. If `subject` is an error, the search reports it when it runs.
     pub fn new(subject: Result<Searchable<'a>, Error>, seeds: Range<u64>) -> Self {
         Self { subject, settings: Settings { seeds, ..Settings::default() } }
     }
@@ -211,7 +211,7 @@ impl<'a> Search<'a> {
     ///
     /// # Errors
     /// As for `run`.
-    pub fn run_with(mut self, mut report: impl FnMut(u64, &[Broken])) -> Result<Summary, Error> {
+    pub fn run_with(mut self, mut report: impl FnMut(u64, &[Failure])) -> Result<Summary, Error> {
         self.settings.apply_environment()?;
         let (summary, errors) = self.run_observed(&mut report)?;
         match errors.into_iter().next() {
@@ -302,7 +302,7 @@ fn run_seed(
     let must_stop = match &result {
         // After an error the worker is unusable.
         Err(_) => true,
-        Ok(Some(outcome)) => settings.fail_fast && outcome.failures.iter().any(Failure::is_violation),
+        Ok(Some(outcome)) => settings.fail_fast && outcome.broken.iter().any(Failure::is_violation),
         Ok(None) => false,
     };
     if must_stop {

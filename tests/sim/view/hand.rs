@@ -28,7 +28,7 @@ use goldenscript::{ArgumentConsumer, Command};
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
 use raftbox_abi::note::{Body, EntryKind, PropertyKind, Refusal, Role};
 use raftbox_abi::{Note, hash};
-use raftbox_check::{Checkers, Observed, Verdict};
+use raftbox_check::{Checkers, Observed, Ruling};
 use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::{Alteration, Cause, Effect, Encoder, Endpoint, Event, MessageName, Micros, Moot};
 use raftbox_explain::view::Recording;
@@ -54,8 +54,8 @@ impl HandwrittenRun {
         recording
     }
 
-    /// Runs the checkers on the events, and returns the verdict for each property.
-    pub(crate) fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
+    /// Runs the checkers on the events, and returns the ruling on each property.
+    pub(crate) fn rulings(&self) -> Vec<Ruling> {
         let mut checkers = Checkers::new(self.nodes, 1);
         for (index, (at, event)) in (0..).zip(self.trace.iter()) {
             let note = match &event {
@@ -64,7 +64,7 @@ impl HandwrittenRun {
             };
             checkers.observe(&Observed { index, at, event: &event, note: note.as_ref() });
         }
-        checkers.verdicts()
+        checkers.rulings()
     }
 
     /// Adds the events of a command.

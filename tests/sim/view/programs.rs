@@ -19,12 +19,12 @@
 //! The page shows a [`Recording`] in three ways. A [`Picture`] is the cluster after one event. A diagram has the
 //! messages of a time window. A [`Film`] plays the run with captions.
 
-use raftbox_check::{LINEARIZABILITY, Verdict};
+use raftbox_check::LINEARIZABILITY;
 use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::{
     Cause, Connection, DATAGRAM, Effect, Encoder, Endpoint, MessageName, Micros, SERVERS_MAX, datagram,
 };
-use raftbox_explain::compat::account::Account;
+use raftbox_explain::judged_run::JudgedRun;
 use raftbox_explain::view::diagram::{Line, Window};
 use raftbox_explain::view::message::Shape;
 use raftbox_explain::view::picture::Picture;
@@ -111,14 +111,14 @@ fn events() -> Trace {
     trace
 }
 
-/// Returns the recording of those events. It includes their [`Account`], which has the verdicts of the checkers.
+/// Returns the recording of those events. It includes their [`JudgedRun`], which has the verdicts of the checkers.
 fn record_run() -> Recording {
     let trace = events();
     let mut recording = Recording::of(&scenario());
     recording.follow(&trace, datagram::describe);
     recording.finish();
-    let account = Account::of(&plan(), trace.iter());
-    recording.add_account(&Account::read(&account.write()));
+    let account = JudgedRun::from_program_run(&plan(), trace.iter());
+    recording.add_judged(&account);
     recording
 }
 
@@ -197,11 +197,11 @@ fn the_film_stops_where_an_old_value_is_read() {
 
     // The checker blames the read, and reports the violation at the event in which the read returns.
     let read = &operations[1];
-    let account = Account::of(&plan(), recording.iter(0).map(|(moment, event)| (moment.at, event)));
+    let account = JudgedRun::from_program_run(&plan(), recording.iter(0).map(|(moment, event)| (moment.at, event)));
     let contradiction = account.contradiction.as_ref().unwrap();
     assert_eq!(contradiction.culprit, read.asked.event);
-    let (_, verdict) = account.verdicts.iter().find(|(property, _)| *property == LINEARIZABILITY).unwrap();
-    assert!(matches!(verdict, Verdict::Violated { event, .. } if *event == read.ended.as_ref().unwrap().0.event));
+    let ruling = account.rulings.iter().find(|ruling| ruling.property == LINEARIZABILITY).unwrap();
+    assert_eq!(ruling.breach().unwrap().event.get(), read.ended.as_ref().unwrap().0.event);
 
     // The film has a caption for the start, the crash, the restart and the wrong answer.
     let film = Film::new(&recording, Speed::Detail(0), Vec::new());

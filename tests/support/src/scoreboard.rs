@@ -62,7 +62,7 @@ pub struct Found {
 impl Found {
     /// Checks that the built-in node violates nothing in this run.
     fn check_control(self) -> Result<Self, String> {
-        let broken = judge(wasmtime(), &self.header).map_err(|abort| abort.to_string())?.failures;
+        let broken = judge(wasmtime(), &self.header).map_err(|abort| abort.to_string())?.broken;
         match broken.iter().find(|broken| is_violation(broken)) {
             Some(broken) => Err(format!("the built-in node breaks {} as well", broken.property)),
             None => Ok(self),
@@ -94,7 +94,7 @@ impl<'a> Broken<'a> {
         for seed in seeds {
             let plan = Plan { scenario: self.scenario.clone(), seed, interventions: Vec::new() };
             let header = Header::new(plan, self.sha256.clone());
-            let broken = judge(Rc::clone(&self.engine), &header).map_err(|abort| abort.to_string())?.failures;
+            let broken = judge(Rc::clone(&self.engine), &header).map_err(|abort| abort.to_string())?.broken;
             let violations: Vec<_> = broken.into_iter().filter(is_violation).collect();
             if violations.iter().any(|broken| broken.property == self.mutant.property) {
                 return Ok(Some(Found { header, first: violations[0].property.clone() }));
@@ -140,7 +140,7 @@ impl<'a> Broken<'a> {
         let shrunk = self.shrink(&found)?;
         let steps = shrunk.len();
         let good = Header { plan: shrunk.plan, ..found.header };
-        let broken = judge(wasmtime(), &good).map_err(|abort| abort.to_string())?.failures;
+        let broken = judge(wasmtime(), &good).map_err(|abort| abort.to_string())?.broken;
         match broken.iter().find(|broken| broken.property == self.mutant.property) {
             Some(broken) => Err(format!("the built-in node breaks it as well: {broken:?}")),
             None if steps >= STEPS_MAX => Err(format!("{steps} steps are left")),

@@ -102,7 +102,7 @@ pub fn unmet(scenario: &Scenario, seeds: Range<u64>, guests: &BTreeMap<String, V
     let ready = Ready::new(scenario, guests);
     let by_seed = |seed| {
         let simulation = ready.run(seed, &[]);
-        let expectations = simulation.expectations();
+        let expectations = simulation.judge_expectations().listed();
         assert!(!expectations.is_empty());
         let unmet = expectations.iter().filter(|expectation| !expectation.is_met()).map(Expectation::to_string);
         let unmet = unmet.chain(simulation.remarks().iter().map(ToString::to_string));

@@ -14,7 +14,7 @@ use raftbox_scenario::step::{
     Act, Ask, CrashPoint, Jump, Later, Mail, Name, Question, ReadMode, Step, Survive, Sync, Syncs, Target, When,
 };
 use raftbox_sim::simulation::{Simulation, replay};
-use raftbox_test_support::{finished, header, native, run, wasmtime};
+use raftbox_test_support::{finished, header, native, run, verdicts, wasmtime};
 
 /// Generates random interventions for a cluster of five nodes and three clients.
 struct Person(Draw);
@@ -149,7 +149,7 @@ fn whatever_is_done_to_a_run_its_causes_make_it_again_and_nothing_is_violated() 
         let causes = causes(record.trace.iter());
         let (again, _) = replay(native(), &header, &header.bytes(), &causes, Keep::All, |_, _| ()).unwrap();
         assert_eq!(difference(record.trace.iter(), again.trace.iter()), None, "seed {seed}");
-        for (property, verdict) in record.checkers.verdicts() {
+        for (property, verdict) in verdicts(&record.checkers) {
             let violated = verdict.is_violated();
             assert!(!violated, "seed {seed}: {property}: {verdict:?}\n{:#?}", header.plan.interventions);
         }

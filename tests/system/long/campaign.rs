@@ -13,7 +13,7 @@ use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::{Act, Ask, Name, Question, Step, Target, When};
 use raftbox_scenario::{Setting, Version};
 use raftbox_sim::simulation::Simulation;
-use raftbox_test_support::{header, native, seed_count, wasmtime};
+use raftbox_test_support::{header, native, seed_count, verdicts, wasmtime};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The counts of a run.
@@ -66,7 +66,7 @@ fn run(header: &Header) -> (Digest, Counts) {
         }
     };
     while simulation.step(&mut see).unwrap() {}
-    for (property, verdict) in simulation.record().checkers.verdicts() {
+    for (property, verdict) in verdicts(&simulation.record().checkers) {
         assert_eq!(verdict, Verdict::Pass, "{property}, in seed {} of {}", header.plan.seed, header.plan.scenario.name);
     }
     assert!(simulation.world().turns() > 0);
@@ -200,7 +200,7 @@ fn ten_minutes_of_work_never_fill_a_log() {
         _ => {}
     };
     while simulation.step(&mut see).unwrap() {}
-    assert!(simulation.record().checkers.verdicts().into_iter().all(|(_, verdict)| verdict == Verdict::Pass));
+    assert!(verdicts(&simulation.record().checkers).into_iter().all(|(_, verdict)| verdict == Verdict::Pass));
     assert!(refused == 0 && snapshots > 50, "{refused} refusals, {snapshots} snapshots");
 }
 

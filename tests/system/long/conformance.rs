@@ -8,8 +8,7 @@ use raftbox_test_support::command::{command, environment, streams};
 use raftbox_test_support::folder::Folder;
 use raftbox_test_support::hostile::{BOOT, HALT, IMPORT, edited};
 use raftbox_test_support::on_all_cores;
-use raftbox_tools::compat::failures::Verdict;
-use raftbox_tools::conformance::cases;
+use raftbox_tools::conformance::{Verdict, cases};
 use std::sync::atomic::AtomicBool;
 
 /// Runs the command in a terminal with this width.
@@ -25,7 +24,7 @@ fn the_built_in_node_passes_the_course() {
     let some = cases.iter().filter(|case| case.group == "course");
     let wrong = on_all_cores(some, |case| {
         let engine = raftbox_test_support::wasmtime_with(case.scenario.arena);
-        let verdict = case.run(&engine, &guest, &AtomicBool::new(false)).unwrap();
+        let verdict = case.judge(&engine, &guest, None, &AtomicBool::new(false)).unwrap();
         (verdict != Some(Verdict::Passed)).then(|| format!("{}: {verdict:?}", case.name))
     });
     let wrong: Vec<String> = wrong.into_iter().flatten().collect();

@@ -15,7 +15,7 @@ use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, NodeId};
 use raftbox_scenario::Setting;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::{Act, CrashPoint, Step, Survive, Target, When};
-use raftbox_test_support::{header, native, run};
+use raftbox_test_support::{header, native, run, verdicts};
 
 /// The start and the end of S3's isolation, in microseconds.
 const AWAY: (u64, u64) = (300_000, 600_000);
@@ -105,7 +105,7 @@ fn a_crash_after_any_call_to_the_host_is_recovered_from() {
                 ));
             }
             assert_eq!(crashed, 1, "{which}: it crashed");
-            for (property, verdict) in record.checkers.verdicts() {
+            for (property, verdict) in verdicts(&record.checkers) {
                 assert_eq!(verdict, Verdict::Pass, "{which}: {property}");
             }
             crashes += 1;

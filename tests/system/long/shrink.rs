@@ -35,7 +35,7 @@ fn of(header: &Header, shrunk: &Shrunk) -> Header {
 fn violating(header: impl Fn(u64) -> Header) -> (Header, String) {
     let found = (0..100).find_map(|seed| {
         let header = header(seed);
-        let broken = judge(wasmtime(), &header).unwrap().failures;
+        let broken = judge(wasmtime(), &header).unwrap().broken;
         let first = broken.into_iter().find(|broken| broken.event.is_some())?;
         Some((header, first.property))
     });
@@ -43,11 +43,7 @@ fn violating(header: impl Fn(u64) -> Header) -> (Header, String) {
 }
 
 fn violates(header: &Header, property: &str) -> bool {
-    judge(wasmtime(), header)
-        .unwrap()
-        .failures
-        .iter()
-        .any(|broken| broken.property == property && broken.event.is_some())
+    judge(wasmtime(), header).unwrap().broken.iter().any(|broken| broken.property == property && broken.event.is_some())
 }
 
 #[test]
@@ -153,8 +149,7 @@ fn a_failure_before_the_random_faults_does_not_become_later() {
         "profile = 'chaos'\nfor = '30s'\ndisk.survive = '0'\nfaults = {{ from = '10s', until = '25s', lie = {{ every = '1s', lasts = '2s' }} }}\nstep = {early}"
     );
     let (header, property) = violating(|seed| header_of(&text, seed));
-    let time =
-        |header: &Header| run(wasmtime(), header, Keep::Nothing).unwrap().0.checkers.first_violation().unwrap().1.at;
+    let time = |header: &Header| run(wasmtime(), header, Keep::Nothing).unwrap().0.checkers.first_breach().unwrap().at;
     let shrunk = of(&header, &shrink(wasmtime(), None, &header, Some(&property), &mut |_, _| ()).unwrap());
     assert!(time(&header) < 2_000_000 && time(&shrunk) <= time(&header), "{} and {}", time(&header), time(&shrunk));
     assert!(shrunk.plan.scenario.duration < Span(2_000_000), "{}", shrunk.plan.scenario.duration);

@@ -15,7 +15,7 @@ use raftbox_scenario::plan::Header;
 use raftbox_scenario::{Recurring, Scenario};
 use raftbox_sim::simulation::Record;
 use raftbox_test_support::command::complete_command;
-use raftbox_test_support::{header, recorded, run, wasmtime, wasmtime_of};
+use raftbox_test_support::{header, recorded, run, verdicts, wasmtime, wasmtime_of};
 use raftbox_tools::run_file::RunFile;
 use serde_json::json;
 use std::fs;
@@ -47,7 +47,7 @@ fn senseless() -> (Header, Record, Contradiction) {
 
 /// The event of the first violation of a run.
 fn first(record: &Record) -> u64 {
-    let verdicts = record.checkers.verdicts().into_iter();
+    let verdicts = verdicts(&record.checkers).into_iter();
     let events = verdicts.filter_map(|(_, verdict)| match verdict {
         raftbox_check::Verdict::Violated { event, .. } => Some(event),
         _ => None,

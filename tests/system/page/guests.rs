@@ -13,7 +13,7 @@ use raftbox_check::Verdict;
 use raftbox_event::trace::Keep;
 use raftbox_scenario::plan::{Header, sha256};
 use raftbox_sim::simulation::Record;
-use raftbox_test_support::{header, hostile, run, wasmtime_of};
+use raftbox_test_support::{header, hostile, run, verdicts, wasmtime_of};
 use raftbox_tools::run_file::RunFile;
 use raftbox_tools::share_link::ShareLink;
 use serde_json::json;
@@ -55,7 +55,7 @@ fn a_bad_guest_is_shown_with_the_event_that_convicts_it() {
         page.pick(&folder, "#guest", "usurper.wasm", &guest);
         assert_eq!(page.other_digest(&first), record.trace.digest().to_string());
 
-        let verdicts = record.checkers.verdicts();
+        let verdicts = verdicts(&record.checkers);
         let verdict = verdicts.iter().find(|(name, _)| *name == "election-safety").unwrap();
         let Verdict::Violated { event, what, .. } = &verdict.1 else { panic!("{verdict:?}") };
         page.click("#tab-Checks");

@@ -48,6 +48,7 @@ impl Recorded {
         Self { history, is_ours: true, ..Self::default() }
     }
 
+    /// Returns the parts of the file that are no part of the history.
     #[must_use]
     pub fn left_out(&self) -> &LeftOut {
         &self.left_out

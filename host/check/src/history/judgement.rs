@@ -27,15 +27,26 @@ pub enum InconclusiveReason {
     /// The first values are unknown, and the answers only show these.
     OnlyFirstValues,
     /// The key needs this first value, but the history itself writes it, or tries to.
-    OwnValue { key: Vec<u8>, value: Vec<u8> },
+    OwnValue {
+        /// The key.
+        key: Vec<u8>,
+        /// The value.
+        value: Vec<u8>,
+    },
     /// The key needs a first value that no answer shows.
-    HiddenValue { key: Vec<u8> },
+    HiddenValue {
+        /// The key.
+        key: Vec<u8>,
+    },
     /// No answer shows the effect of a write, or could have missed one.
     NoEffect,
     /// Lines that look like entries were ignored.
     IgnoredLines,
     /// This queue has too many possible orders.
-    EqualElements { key: Vec<u8> },
+    EqualElements {
+        /// The key.
+        key: Vec<u8>,
+    },
 }
 
 impl fmt::Display for InconclusiveReason {
@@ -79,7 +90,9 @@ impl InconclusiveReason {
 
 /// The result of a check, with the reason if it is inconclusive.
 pub struct Judgement<'a> {
+    /// The result of the search for an order.
     pub checked: Checked,
+    /// The reason why that result is no proof, if there is one.
     pub inconclusive_reason: Option<InconclusiveReason>,
     /// The keys that had a value before the first operation, sorted, each with that value. Empty if the caller gave the
     /// first values.

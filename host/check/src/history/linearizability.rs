@@ -168,6 +168,7 @@ pub fn check_from(history: &History, initial: &Initial, options: Options) -> Rep
 
 /// The result of a check that can end early.
 pub struct Checked {
+    /// The verdict, with the work that it took.
     pub report: Report,
     /// If the verdict is [`Verdict::Unknown`]: the time up to which the answers of that key are known to be
     /// linearizable; 0 if none is.

@@ -23,7 +23,7 @@ use raftbox_abi::client::{Attempt, Operation as ClientOperation, Outcome, Reply,
 use raftbox_abi::note::ReadMode;
 use raftbox_event::sorted::Map;
 use raftbox_event::sorted::SharedSort as _;
-use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, Input, MessageName, Micros};
+use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, MessageName, Micros};
 
 /// Client numbers are below this. Each new process of a client adds it to the number: 1, 101, 201.
 const PROCESS_STRIDE: u64 = 100;
@@ -103,7 +103,7 @@ impl Recorder {
     /// Processes the event with this number and time.
     pub fn observe(&mut self, index: u64, at: Micros, event: &Event<'_>) {
         let is_in_history = match event {
-            Event::Cause(cause) if let Input::Request { client, operation, attempt, body, .. } = cause.input() => {
+            &Event::Cause(Cause::Request { client, operation, attempt, ref body, .. }) => {
                 self.on_request(index, client, Attempt { operation, attempt }, body)
             }
             Event::Effect(Effect::Sent { message, operation, .. }) if is_request(message) => {

@@ -8,15 +8,22 @@ use std::collections::BTreeSet;
 /// The model by which the operations of a key are judged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Model {
+    /// One value.
     Register,
+    /// One value, with a version that each write raises.
     VersionedRegister,
+    /// Elements without an order.
     Set,
+    /// Elements in the order of their appends.
     List,
+    /// Elements that leave in the order in which they came.
     Queue,
+    /// At most one holder.
     Lock,
 }
 
 impl Model {
+    /// Returns its name in the output.
     pub fn name(self) -> &'static str {
         match self {
             Self::Register => "register",
@@ -32,7 +39,9 @@ impl Model {
 /// A key as the clients named it.
 #[derive(Clone, Debug)]
 pub struct Object {
+    /// The key.
     pub key: Vec<u8>,
+    /// The model that its operations are checked against.
     pub model: Model,
     /// Whether an answer about it could have been wrong.
     pub is_observed: bool,

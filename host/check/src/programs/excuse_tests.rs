@@ -21,7 +21,7 @@
 use super::*;
 use crate::{Status, state_machine_safety, term_monotonic};
 use raftbox_event::{
-    Decision, DiskEncounter, DiskFault, LINE_BYTES_MAX, MessageName, NAMES_FILE, SERVERS_MAX, SyncScope,
+    Decision, DiskEncounter, DiskFault, LINE_BYTES_MAX, MessageName, NAMES_FILE, SERVERS_MAX, Signal, SyncScope,
 };
 use raftbox_observe::host_line::UnsupportedCall;
 
@@ -47,7 +47,7 @@ fn events<'a>(node: NodeId, step: &'a str, sync_count: &mut u64) -> Vec<Event<'a
         }
         "unlink" => return write(NAMES_FILE),
         "earlier error" => return note(DiskEncounter::EarlierError),
-        "sigterm" => Cause::Terminate { node },
+        "sigterm" => Signal::Terminate.to(node),
         "begin sync" => {
             *sync_count += 1;
             return vec![Event::Effect(SyncScope::with_names(1).effect(node, *sync_count - 1))];

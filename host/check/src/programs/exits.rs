@@ -22,7 +22,7 @@ use crate::excuse::{ExcuseReason, Excuses};
 use crate::facts::RaftFacts;
 use crate::{Breach, BreachKind, Caveat, Ruling, Status, reasons};
 use raftbox_event::{
-    Effect, Endpoint, Event, Input, Micros, NodeId, Operation, SERVERS_MAX, Signal, is_client, is_server, printable,
+    Cause, Effect, Endpoint, Event, Micros, NodeId, Operation, SERVERS_MAX, Signal, is_client, is_server, printable,
 };
 use raftbox_observe::host_line::HostLine;
 use raftbox_observe::roster::Roster;
@@ -210,16 +210,16 @@ impl Exits {
     /// Processes an event of the machine `node`.
     pub(super) fn observe(&mut self, observed: &Observed<'_>, node: NodeId, run: &Run<'_>, excuses: &mut Excuses) {
         match observed.event {
-            Event::Cause(cause) => match cause.input() {
-                Input::Signal { signal: Signal::Terminate, .. } => {
+            Event::Cause(cause) => match *cause {
+                Cause::Signal { signal: Signal::Terminate, .. } => {
                     self.process_mut(node).signal_exit_code = Some(TERMINATED);
                 }
-                Input::Signal { signal: Signal::Kill, .. } => self.process_mut(node).signal_exit_code = Some(KILLED),
-                Input::Boot { .. } => {
+                Cause::Signal { signal: Signal::Kill, .. } => self.process_mut(node).signal_exit_code = Some(KILLED),
+                Cause::Boot { .. } => {
                     self.processes.insert(node, ProcessState::default());
                     self.starts.record_boot(node);
                 }
-                Input::Operate { operation: Operation::Installs { .. }, .. } => self.doubts.replace_server(node),
+                Cause::Operate { operation: Operation::Installs { .. }, .. } => self.doubts.replace_server(node),
                 _ => {}
             },
             Event::Effect(Effect::Exited { code, .. }) => {

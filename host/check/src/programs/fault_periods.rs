@@ -16,7 +16,7 @@
 //! A *miss* is a packet that is lost, late or altered. The network of `chaos` has some all the time, and TCP hides
 //! them. So misses are a fault only if they cost the cluster its leader, or if a link has nothing else for an election.
 
-use raftbox_event::{Effect, Endpoint, Event, Input, Lever, MessageName, Micros, NodeId, Operation, Work, is_server};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Lever, MessageName, Micros, NodeId, Operation, Work, is_server};
 use raftbox_observe::Observed;
 use raftbox_observe::links::Cuts;
 use raftbox_observe::roster::Roster;
@@ -77,7 +77,7 @@ impl FaultPeriods {
 
         let is_fault = match observed.event {
             _ if observed.is_crash() => self.stop(observed.event.node().unwrap_or_default()),
-            Event::Cause(cause) => self.apply_input(observed.at, cause.input(), election),
+            Event::Cause(cause) => self.apply_cause(observed.at, cause, election),
             Event::Effect(effect) => {
                 self.apply_effect(observed.at, effect);
                 false
@@ -123,12 +123,12 @@ impl FaultPeriods {
         is_server(node)
     }
 
-    /// Returns whether the input begins or ends a fault.
-    fn apply_input(&mut self, now: Micros, input: Input<'_>, election: Micros) -> bool {
-        match input {
-            Input::Pause { node } | Input::Signal { node, .. } => self.stop(node),
-            Input::Resume { node } => self.stopped.remove(&node),
-            Input::Boot { node, .. } => {
+    /// Returns whether the cause begins or ends a fault.
+    fn apply_cause(&mut self, now: Micros, cause: &Cause, election: Micros) -> bool {
+        match *cause {
+            Cause::Pause { node } | Cause::Signal { node, .. } => self.stop(node),
+            Cause::Resume { node } => self.stopped.remove(&node),
+            Cause::Boot { node, .. } => {
                 self.stalled.retain(|(server, _)| *server != node);
                 self.syncs.retain(|(server, _), _| *server != node);
                 if let Some(restarted_at) = self.exited.get_mut(&node) {
@@ -136,34 +136,34 @@ impl FaultPeriods {
                 }
                 self.stopped.remove(&node)
             }
-            Input::Link { from, to, up } => {
+            Cause::Link { from, to, up } => {
                 let was_cut = self.cuts.is_cut(from, to);
                 self.cuts.set(from, to, up);
                 was_cut || !up
             }
-            Input::Deliver { message, alterations, .. } => {
+            Cause::Deliver { message, ref alterations, .. } => {
                 self.end_packet(now, message, alterations.is_empty(), election)
             }
-            Input::Lose { message, .. } => {
+            Cause::Lose { message, .. } => {
                 let is_intact = false;
                 self.end_packet(now, message, is_intact, election)
             }
-            Input::Synced { node, sync, status, .. } => {
+            Cause::Synced { node, sync, status, .. } => {
                 let was_overdue = self.syncs.remove(&(node, sync)).is_some_and(|due| due < now);
                 was_overdue || status < 0
             }
             // A scenario can set the clocks before the run begins.
-            Input::Clock { .. } => now > 0,
-            Input::Disk { fault, .. } => !fault.mends(),
-            Input::Decide { .. } => true,
-            Input::Operate { node, operation } => self.apply_operation(node, operation),
+            Cause::Clock { .. } => now > 0,
+            Cause::Disk { fault, .. } => !fault.mends(),
+            Cause::Decide { .. } => true,
+            Cause::Operate { node, ref operation } => self.apply_operation(node, operation),
             _ => false,
         }
     }
 
     /// Returns whether an action of the operator disturbs the servers.
-    fn apply_operation(&mut self, node: NodeId, operation: Operation<'_>) -> bool {
-        match operation {
+    fn apply_operation(&mut self, node: NodeId, operation: &Operation) -> bool {
+        match *operation {
             Operation::Pulls(Lever::Stall(work), _) => {
                 self.stalled.insert((node, work));
             }

@@ -20,7 +20,7 @@ use crate::facts::StablePeriod;
 use crate::history::entry::EntryType;
 use crate::{Breach, BreachKind};
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, Micros, NodeId, Operation, is_client, names};
+use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, Micros, NodeId, Operation, Signal, is_client, names};
 use raftbox_observe::facts::RaftNodes;
 use raftbox_observe::members::NodeSet;
 use raftbox_observe::roster::Roster;
@@ -136,7 +136,10 @@ impl Majority {
             }
             // `Decide` injects a fault into a call of the server, such as a crash or a failed write.
             Event::Cause(
-                Cause::Crash { .. } | Cause::Pause { .. } | Cause::Terminate { .. } | Cause::Decide { .. },
+                Cause::Crash { .. }
+                | Cause::Pause { .. }
+                | Cause::Signal { signal: Signal::Terminate, .. }
+                | Cause::Decide { .. },
             )
             | Event::Effect(Effect::Exited { .. } | Effect::Trapped { .. }) => {
                 self.is_up.insert(node, false);

@@ -78,7 +78,7 @@ impl Members {
         let Some((node, operation)) = Operation::of(observed.event) else { return };
         self.roster.apply(observed.at, node, operation);
 
-        match operation {
+        match *operation {
             Operation::Requests(change) => {
                 self.pending = Some(PendingChange { node, change, requested_at: observed.at });
             }
@@ -91,7 +91,7 @@ impl Members {
             Operation::SwitchesOn | Operation::Stands(..) => {
                 self.last_operated_at.insert(node, observed.at);
             }
-            Operation::Refuses(reply) => {
+            Operation::Refuses(ref reply) => {
                 self.refusals.insert(node, printable(reply).into_owned());
             }
             Operation::Lists(mistake) => {

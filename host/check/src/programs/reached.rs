@@ -7,7 +7,7 @@
 use super::history::{entry_type, string_field};
 use crate::history::entry::EntryType;
 use raftbox_abi::note::Role;
-use raftbox_event::{Event, Input, NodeId, Operation, printable};
+use raftbox_event::{Cause, Event, NodeId, Operation, printable};
 use raftbox_observe::client_line::UnsentOperations;
 use raftbox_observe::facts::{self, RaftFact};
 use raftbox_observe::logs::progress::Report;
@@ -77,8 +77,8 @@ impl Reached {
         }
 
         // A server that restarts or is replaced stops leading without a line about that.
-        if let Some(Input::Boot { node, .. } | Input::Operate { node, operation: Operation::Installs { .. } }) =
-            event.input()
+        if let Some(&Cause::Boot { node, .. } | &Cause::Operate { node, operation: Operation::Installs { .. } }) =
+            event.cause()
         {
             self.current_leaders.retain(|(server, _)| *server != node);
         }

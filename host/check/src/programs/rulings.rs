@@ -85,7 +85,8 @@ impl Programs {
     }
 
     /// The failures of programs, in order.
-    pub(crate) fn exit_failures(&self) -> &[Breach] {
+    #[must_use]
+    pub fn exit_failures(&self) -> &[Breach] {
         &self.exits.failures
     }
 

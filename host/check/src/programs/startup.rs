@@ -14,7 +14,7 @@
 
 use raftbox_abi::note::Role;
 use raftbox_event::datagram::{Packet, Purpose};
-use raftbox_event::{Effect, Event, Input, Micros, NodeId, Operation, is_server};
+use raftbox_event::{Cause, Effect, Event, Micros, NodeId, Operation, is_server};
 use raftbox_observe::Observed;
 use raftbox_observe::logs::Reported;
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,8 +65,8 @@ impl Startup {
 
     /// Processes the next event.
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
-        match observed.event.input() {
-            Some(Input::Deliver { message, .. }) => self.sender = Some(message.from.program()),
+        match observed.event.cause() {
+            Some(&Cause::Deliver { message, .. }) => self.sender = Some(message.from.program()),
             Some(_) => self.sender = None,
             None => {}
         }
@@ -85,13 +85,13 @@ impl Startup {
                     process.observe_packet(observed.at, bytes);
                 }
             }
-            _ => match observed.event.input() {
-                Some(Input::Boot { .. }) => {
+            _ => match observed.event.cause() {
+                Some(&Cause::Boot { .. }) => {
                     let process = Process { started_at: observed.at, ports: BTreeSet::new(), active_since: None };
                     server.process = Some(process);
                 }
                 // The machine gets a new server, which has to join again.
-                Some(Input::Operate { operation: Operation::Installs { .. }, .. }) => *server = Server::default(),
+                Some(&Cause::Operate { operation: Operation::Installs { .. }, .. }) => *server = Server::default(),
                 _ => {}
             },
         }

@@ -4,10 +4,11 @@
 //! The node `SERVERS_MAX + 1` is the first client, C1. The arguments of `Programs::new` are the Raft group of each
 //! server, the rules that parse the servers' logs, and the time after the faults in which a server must lead.
 
+use super::exits::describe_failure;
 use super::exits::{KILLED, TERMINATED};
 use super::*;
-use crate::{BreachKind, Verdict};
-use raftbox_event::{Cause, Endpoint, SERVERS_MAX};
+use crate::{BreachKind, Ruling, Status, Verdict};
+use raftbox_event::{Cause, Endpoint, SERVERS_MAX, Signal};
 
 /// Runs the checks on a client that prints a line each second, and then exits with this code.
 fn judged(lines: &[&str], code: u32) -> Programs {
@@ -24,10 +25,14 @@ fn judged(lines: &[&str], code: u32) -> Programs {
     programs
 }
 
+fn verdicts(programs: &Programs) -> Vec<(&'static str, Verdict)> {
+    programs.rulings(programs.judge_history().as_ref()).iter().map(Ruling::verdict).collect()
+}
+
 /// Returns the verdict on the history in these lines. It is the second verdict; the first is about the exits of the
 /// programs.
 fn history(lines: &[&str]) -> Option<(&'static str, Verdict)> {
-    judged(lines, 0).verdicts().into_iter().nth(1)
+    verdicts(&judged(lines, 0)).into_iter().nth(1)
 }
 
 const WRITE: &str = r#"{"process": 0, "type": "invoke", "f": "write", "key": "x", "value": 1}"#;
@@ -83,7 +88,7 @@ fn two_leaders_of_a_term_are_found_in_the_logs() {
             let event = Event::Effect(Effect::Printed { node: *node, line: line.as_bytes() });
             programs.observe(&Observed { index, at: index, event: &event, note: None });
         }
-        programs.verdicts().into_iter().find(|(property, _)| *property == ELECTION_SAFETY).map(|(_, verdict)| verdict)
+        verdicts(&programs).into_iter().find(|(property, _)| *property == ELECTION_SAFETY).map(|(_, verdict)| verdict)
     };
     let won = |term: u32| format!("[INFO]  raft: election won: term={term} tally=2");
     assert_eq!(judge(&[(1, "ready")], [0, 0]), None);
@@ -123,7 +128,7 @@ fn a_term_falls_only_in_a_restart() {
             };
             programs.observe(&Observed { index, at: index, event: &event, note: None });
         }
-        programs.verdicts().into_iter().find(|(property, _)| *property == "term-monotonic").map(|(_, verdict)| verdict)
+        verdicts(&programs).into_iter().find(|(property, _)| *property == "term-monotonic").map(|(_, verdict)| verdict)
     };
     assert!(judge(&[(1, "term 5"), (2, "term 3"), (1, "term 4")]).is_some_and(|verdict| verdict.is_violated()));
     assert_eq!(judge(&[(1, "term 5"), (1, ""), (1, "term 4"), (1, "term 6")]), Some(Verdict::Pass));
@@ -137,7 +142,7 @@ fn a_server_must_lead_after_the_faults() {
             let event = Event::Effect(Effect::Printed { node: 1, line: line.as_bytes() });
             programs.observe(&Observed { index: *at, at: *at, event: &event, note: None });
         }
-        programs.liveness().map(|(_, verdict)| verdict == Verdict::Pass)
+        programs.liveness_ruling().map(|ruling| ruling.status == Status::Held)
     };
     let (leads, follows) = ("became leader at term 1", "became follower at term 2");
     assert_eq!(judge(&[(1, leads), (25, "hello")]), Some(true));
@@ -146,13 +151,13 @@ fn a_server_must_lead_after_the_faults() {
     assert_eq!(judge(&[(25, "hello")]), None, "this is no Raft");
     let silent =
         Programs::new(vec![0], Logs::new(1, vec![("boss".into(), raftbox_observe::logs::KEYS[0].1)]), Some(10..20));
-    assert!(matches!(silent.liveness(), Some((_, Verdict::Unknown { .. }))));
+    assert!(matches!(silent.liveness_ruling().unwrap().status, Status::Unknown(_)));
 }
 
 #[test]
 fn a_client_without_any_answer_does_not_pass() {
     let failed = r#"{"process": 0, "type": "fail", "f": "write", "key": "x", "value": 1}"#;
-    let why = |lines: &[&str]| history(lines).and_then(|(_, verdict)| verdict.inconclusive());
+    let why = |lines: &[&str]| judged(lines, 0).judge_history().and_then(|history| history.ruling.inconclusive());
     assert_eq!(why(&[WRITE, failed, READ]).as_deref(), Some("no operation succeeded"));
     assert_eq!(why(&[WRITE, failed, READ, &read(0)]).as_deref(), Some("no read of a written value was observed"));
     let what = why(&[WRITE, failed, READ, &read(1)]).unwrap();
@@ -163,31 +168,37 @@ fn a_client_without_any_answer_does_not_pass() {
 fn a_server_chooses_its_exit_code_after_a_signal_but_must_not_panic() {
     for (is_signalled, line, failures) in [(true, "bye", 0), (false, "bye", 1), (true, "panic: closed twice", 1)] {
         let mut programs = Programs::default();
-        let signal = is_signalled.then_some(Event::Cause(Cause::Terminate { node: 1 }));
+        let signal = is_signalled.then_some(Event::Cause(Signal::Terminate.to(1)));
         let rest = [Effect::Printed { node: 1, line: line.as_bytes() }, Effect::Exited { node: 1, code: 2 }];
         for event in &signal.into_iter().chain(rest.map(Event::Effect)).collect::<Vec<_>>() {
             programs.observe(&Observed { index: 0, at: 0, event, note: None });
         }
-        assert_eq!(programs.failures().len(), failures, "{line}");
+        assert_eq!(programs.exit_failures().len(), failures, "{line}");
     }
 }
 
 #[test]
 fn an_exit_code_is_a_failure_with_its_reason_and_a_client_must_end() {
-    assert_eq!(judged(&[], 0).failures(), []);
+    assert_eq!(judged(&[], 0).exit_failures(), []);
     let failed = judged(&["panic: no quorum", "goroutine 1"], 2);
-    assert_eq!(failed.failures()[0].what, "ends with exit code 2: panic: no quorum");
-    let Some((PROGRAMS, Verdict::Violated { what, .. })) = failed.verdicts().into_iter().next() else { panic!() };
+    assert_eq!(describe_failure(&failed.exit_failures()[0].kind), "ends with exit code 2: panic: no quorum");
+    let Some((PROGRAMS, Verdict::Violated { what, .. })) = verdicts(&failed).into_iter().next() else { panic!() };
     assert_eq!(what, "C1 ends with exit code 2: panic: no quorum");
     let rust = judged(&["thread 'main' (1) panicked at src/main.rs:3:5:", "no quorum", "note"], 101);
-    assert_eq!(rust.failures()[0].what, "ends with exit code 101: panicked at src/main.rs:3:5: no quorum");
-    assert_eq!(judged(&[], TERMINATED).failures().len(), 1, "it got no SIGTERM");
-    assert_eq!(judged(&[], KILLED).failures().len(), 1, "it got no SIGKILL");
-    assert_eq!(judged(&["Error: full"], 1).failures()[0].what, "ends with exit code 1: Error: full");
+    assert_eq!(
+        describe_failure(&rust.exit_failures()[0].kind),
+        "ends with exit code 101: panicked at src/main.rs:3:5: no quorum"
+    );
+    assert_eq!(judged(&[], TERMINATED).exit_failures().len(), 1, "it got no SIGTERM");
+    assert_eq!(judged(&[], KILLED).exit_failures().len(), 1, "it got no SIGKILL");
+    assert_eq!(
+        describe_failure(&judged(&["Error: full"], 1).exit_failures()[0].kind),
+        "ends with exit code 1: Error: full"
+    );
     let fatal = judged(&["ready", "2000/01/01 00:00:00 no disk"], 1);
-    assert_eq!(fatal.failures()[0].what, "ends with exit code 1", "the line is a second old");
+    assert_eq!(describe_failure(&fatal.exit_failures()[0].kind), "ends with exit code 1", "the line is a second old");
     let tests = judged(&["--- FAIL: TestA (0s)", "    a.go:1: no", "--- FAIL: TestB (0s)", "FAIL"], 1);
-    assert_eq!(tests.failures()[1].what, "fails TestB: it failed");
+    assert_eq!(describe_failure(&tests.exit_failures()[1].kind), "fails TestB: it failed");
     let first = tests.rulings(None)[0].breach().cloned().unwrap();
     let kind = BreachKind::Exit { test: Some("TestA".into()), message: "a.go:1: no".into(), is_silent_trap: false };
     assert_eq!((first.culprit, first.kind), (Some(Endpoint::Client(1)), kind));
@@ -195,7 +206,7 @@ fn an_exit_code_is_a_failure_with_its_reason_and_a_client_must_end() {
     let event = Event::Cause(Cause::Boot { node: SERVERS_MAX + 1, survivors: Vec::new() });
     late.observe(&Observed { index: 0, at: 0, event: &event, note: None });
     late.finish();
-    assert_eq!(late.failures()[0].what, "has not ended in time");
+    assert_eq!(describe_failure(&late.exit_failures()[0].kind), "has not ended in time");
 }
 
 #[test]
@@ -203,7 +214,7 @@ fn a_check_of_the_client_counts_unless_an_answer_is_wrong() {
     let property = raftbox_observe::client_line::CHECKS[0].0;
     let line = ClientLine::Check { property, holds: false, text: "no".into() }.to_string();
     let violated = |lines: &[&str]| {
-        let all = judged(lines, 0).verdicts().into_iter();
+        let all = verdicts(&judged(lines, 0)).into_iter();
         Vec::from_iter(all.filter(|(_, verdict)| verdict.is_violated()).map(|(property, _)| property))
     };
     assert_eq!(violated(&[&line]), [property]);
@@ -242,7 +253,7 @@ fn a_standstill_during_the_faults_is_found_in_each_form_of_history() {
 
 /// Judges entries such as `0 invoke write x 1`, in which the first word is the process. With `write_only_new_values`,
 /// no value that a client writes can be in the servers from before the run.
-fn status_of_entries(entries: &str, write_only_new_values: bool) -> crate::Status {
+fn status_of_entries(entries: &str, write_only_new_values: bool) -> Status {
     let mut programs = Programs::default().with_clients(Clients { write_only_new_values, ..Clients::default() });
     for (index, entry) in (0..).zip(entries.split("; ")) {
         let [process, kind, f, key, value] = Vec::from_iter(entry.split(' '))[..] else { panic!("{entry}") };
@@ -259,7 +270,7 @@ fn a_value_of_our_client_is_no_first_value_of_a_server_without_data() {
     let read = |key: &str, value: u32| format!("1 invoke read {key} null; 1 ok read {key} {value}");
     let write = |key: &str, value: u32, end: &str| format!("0 invoke write {key} {value}; 0 {end} write {key} {value}");
     let with_default = [read("d", 0), write("d", 9, "ok"), read("d", 9)].join("; ");
-    assert_eq!(status_of_entries(&with_default, true), crate::Status::Held);
+    assert_eq!(status_of_entries(&with_default, true), Status::Held);
 
     // Each of these fits only if `x` had the value 1 before the run, which is a value that a client writes.
     for entries in [
@@ -270,8 +281,8 @@ fn a_value_of_our_client_is_no_first_value_of_a_server_without_data() {
         ["2 invoke cas x [1,2]; 2 info cas x [1,2]".into(), read("x", 2)],
     ] {
         let entries = format!("{with_default}; {}", entries.join("; "));
-        assert!(matches!(status_of_entries(&entries, false), crate::Status::Unknown(_)), "{entries}");
-        let crate::Status::Violated(breach) = status_of_entries(&entries, true) else { panic!("{entries}") };
+        assert!(matches!(status_of_entries(&entries, false), Status::Unknown(_)), "{entries}");
+        let Status::Violated(breach) = status_of_entries(&entries, true) else { panic!("{entries}") };
         assert!(breach.sentence.contains("\"x\""), "{breach}");
     }
 }

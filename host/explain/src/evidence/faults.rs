@@ -122,11 +122,11 @@ impl LastingFaults {
         }
     }
 
-    fn observe_operation(&mut self, node: NodeId, operation: Operation<'_>, event: EventNumber) {
-        match operation {
+    fn observe_operation(&mut self, node: NodeId, operation: &Operation, event: EventNumber) {
+        match *operation {
             Operation::Pulls(Lever::Stall(work), _) => self.set(Fault::Stalled(work), node, true, event),
             Operation::Pulls(Lever::Resume(work), _) => self.set(Fault::Stalled(work), node, false, event),
-            Operation::Move(MoveStage::Begins, name) => {
+            Operation::Move(MoveStage::Begins, ref name) => {
                 self.moves.extend(Move::named(name).map(|what| MoveSpan { what, began: event, ended: None }));
             }
             Operation::Move(..) if let Some(last) = self.moves.last_mut() => {

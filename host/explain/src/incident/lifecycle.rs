@@ -1,6 +1,6 @@
 //! Finds the incidents that start, stop, pause or resume a node.
 
-use raftbox_event::{Decision, Effect, Event, Input, Signal};
+use raftbox_event::{Cause, Decision, Effect, Event, Signal};
 use raftbox_observe::nodes::{Node, State};
 use std::fmt::Display;
 
@@ -46,14 +46,14 @@ impl Lifecycle {
         let may_be = |state| before.is_none_or(|node| node.state == state);
         let may_be_up = before.is_none_or(|node| node.state.is_up());
         Some(match event {
-            Event::Cause(cause) => match cause.input() {
+            Event::Cause(cause) => match *cause {
                 // A program that has exited boots on a machine that is up.
-                Input::Boot { .. } => Self::Boots { again: before.is_some_and(|node| node.boots > 0) },
-                Input::Crash { .. } if may_be_up => Self::Stops(Stop::Crash),
-                Input::Decide { decision: Decision::Crash, .. } if may_be_up => Self::Stops(Stop::CrashInTurn),
-                Input::Pause { .. } if may_be(State::Up) => Self::Pauses,
-                Input::Resume { .. } if may_be(State::Paused) => Self::Resumes,
-                Input::Signal { signal, .. } => Self::Signal(signal),
+                Cause::Boot { .. } => Self::Boots { again: before.is_some_and(|node| node.boots > 0) },
+                Cause::Crash { .. } if may_be_up => Self::Stops(Stop::Crash),
+                Cause::Decide { decision: Decision::Crash, .. } if may_be_up => Self::Stops(Stop::CrashInTurn),
+                Cause::Pause { .. } if may_be(State::Up) => Self::Pauses,
+                Cause::Resume { .. } if may_be(State::Paused) => Self::Resumes,
+                Cause::Signal { signal, .. } => Self::Signal(signal),
                 _ => return None,
             },
             Event::Effect(Effect::Halted { .. }) => Self::Stops(Stop::Halt),

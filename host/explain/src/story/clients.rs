@@ -15,7 +15,7 @@ use crate::marks::Tone;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_event::sorted::Map;
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, ClientId, Effect, Event, Input, Micros};
+use raftbox_event::{Cause, ClientId, Effect, Event, Micros};
 use raftbox_observe::nodes::Nodes;
 use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::Scenario;
@@ -140,7 +140,7 @@ impl Clients {
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>, story: &mut Story) {
         match observed.event {
-            Event::Cause(cause) if let Input::Request { client, operation, body, .. } = cause.input() => {
+            &Event::Cause(Cause::Request { client, operation, ref body, .. }) => {
                 self.on_request(client, operation, body, observed.at);
             }
             Event::Cause(Cause::ClientTimeout { .. }) => self.progress.timeouts += 1,

@@ -22,7 +22,7 @@ pub(super) fn observe(event: &Event<'_>, story: &mut Story) {
 
     let Some((node, operation)) = Operation::of(event) else { return };
     let words = printable(&operation.words(node)).into_owned();
-    match operation {
+    match *operation {
         // Minor steps, such as a request at a chosen server.
         Operation::Pulls(Lever::Resume(_), _)
         | Operation::Orders(_)
@@ -30,7 +30,7 @@ pub(super) fn observe(event: &Event<'_>, story: &mut Story) {
         | Operation::FailsCall(..) => {
             story.add('·', Tone::Faint, words);
         }
-        Operation::Move(MoveStage::Begins, name) => {
+        Operation::Move(MoveStage::Begins, ref name) => {
             let sentence = story.add('◇', Tone::Plain, words);
             if let Ok(known) = Move::named(name) {
                 sentence.explain(known.sentence);

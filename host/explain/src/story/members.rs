@@ -129,9 +129,9 @@ impl Members {
     }
 
     /// Adds the sentence about an operation at a server, if it gets one.
-    fn add_operation(&mut self, node: NodeId, operation: Operation<'_>, story: &mut Story) {
+    fn add_operation(&mut self, node: NodeId, operation: &Operation, story: &mut Story) {
         let mut words = printable(&operation.words(node)).into_owned();
-        match operation {
+        match *operation {
             // These two describe the first members.
             Operation::Reserves | Operation::Stands(..) if story.at == 0 => _ = story.add('·', Tone::Faint, words),
             Operation::Stands(..) => _ = add_change(story, node, Tone::Plain, words + ", as the logs say"),
@@ -146,7 +146,7 @@ impl Members {
             }
             Operation::Answers(true, _) => _ = add_change(story, node, Tone::Plain, words),
             Operation::Answers(false, _) => _ = add_change(story, node, Tone::Faint, words),
-            Operation::Refuses(reason) => self.add_refusal(node, &printable(reason), story),
+            Operation::Refuses(ref reason) => self.add_refusal(node, &printable(reason), story),
             Operation::Confirms(_) => {
                 self.unrefused_change = None;
                 let sentence = story.add('◇', Tone::Plain, words).about(node, Topic::Members { names_all: true });

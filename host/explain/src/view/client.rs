@@ -15,7 +15,7 @@ use crate::phrases::{describe_request, reply};
 use raftbox_abi::client::{Attempt as AttemptId, Reply};
 use raftbox_abi::note::{Body, ReadMode};
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, ClientId, Effect, Event, Input, Micros, NodeId};
+use raftbox_event::{Cause, ClientId, Effect, Event, Micros, NodeId};
 
 /// An answer to an attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -189,7 +189,7 @@ impl Operations {
     pub(super) fn observe(&mut self, seen: &Seen<'_>) {
         match seen.observed.event {
             Event::Cause(cause)
-                if let Input::Request { client, operation, attempt, to, body } = cause.input()
+                if let Cause::Request { client, operation, attempt, to, ref body } = *cause
                     && seen.moot.is_none() =>
             {
                 let attempt = Attempt { number: attempt, to, asked: seen.moment(), answers: Vec::new(), timeout: None };

@@ -12,7 +12,7 @@ use crate::{phrases, watched_run};
 use raftbox_abi::client;
 use raftbox_abi::note::{Body, EntryKind};
 use raftbox_event::sorted::Map;
-use raftbox_event::{ClientId, Effect, Event, Input, NodeId};
+use raftbox_event::{Cause, ClientId, Effect, Event, NodeId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -229,10 +229,11 @@ impl Entries {
     /// Takes the next event into account.
     pub(super) fn observe(&mut self, seen: &Seen<'_>) {
         match seen.observed.event {
-            Event::Cause(cause) if let Input::Request { client, operation: number, body, .. } = cause.input() => {
+            &Event::Cause(Cause::Request { client, operation: number, ref body, .. }) => {
                 let hash = raftbox_abi::hash(body);
                 self.hashes.insert((client, number), hash);
-                let request = || Request { client, number, asked: seen.moment(), body: body.into(), entry: None };
+                let request =
+                    || Request { client, number, asked: seen.moment(), body: body.as_slice().into(), entry: None };
                 self.requests.entry(hash).or_insert_with(request);
             }
             // The commands in the lab of a course have no requests, so its run names them in notes.

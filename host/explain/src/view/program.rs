@@ -323,7 +323,7 @@ mod tests {
         // The operator installs a new server on S1 in event 5. Of S1's starts, those in events 0 and 2 belong to the
         // old server, and those in events 6 and 8 to the new one.
         let mut roster = Roster::default();
-        roster.apply(1, 1, Operation::Installs { number: 11, joins_as: None, program: None });
+        roster.apply(1, 1, &Operation::Installs { number: 11, joins_as: None, program: None });
         let starts =
             [(1, 0), (1, 2), (1, 6), (2, 7), (1, 8)].map(|(node, event)| Start { node, event, program: 0 }).to_vec();
         let programs = Programs { rosters: vec![(5, roster)], starts, ..Programs::default() };

@@ -22,8 +22,8 @@ use raftbox_abi::client::Attempt;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, PropertyKind, Role};
 use raftbox_event::{
-    Cause, ClientId, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FileName, Input, Lever, MessageName,
-    Micros, NodeId, Survivor, SyncedBytes,
+    Cause, ClientId, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FileName, Lever, MessageName, Micros,
+    NodeId, Survivor, SyncedBytes,
 };
 use raftbox_observe::log_line::without_colours;
 
@@ -111,69 +111,67 @@ impl Scene<'_> {
     /// Names a cause as the subject of "is ignored".
     fn cause_as_noun(&self, cause: &Cause) -> String {
         let who = self.machine_name();
-        match cause.input() {
-            Input::Boot { .. } => format!("{who}'s boot"),
-            Input::Crash { .. } => format!("{who}'s crash"),
-            Input::Pause { .. } => format!("{who}'s pause"),
-            Input::Signal { signal, .. } => format!("{who}'s {}", signal.name()),
-            Input::Resume { .. } => format!("{who}'s resume"),
-            Input::Deliver { message, .. } => format!("{message} ({})", self.message_content(message)),
-            Input::Lose { message, .. } => format!("the loss of {message}"),
-            Input::Wake { alarm, .. } => format!("{who}'s alarm {alarm}"),
-            Input::Synced { sync, .. } => format!("the answer to {who}'s sync {sync}"),
-            Input::Operate { .. } => "an action of the operator".into(),
-            Input::Unknown { .. } => format!("an unknown input of {who}"),
-            Input::Request { client, to, .. } => format!("C{client}'s request to S{to}"),
-            Input::ClientTimeout { client, .. } => format!("C{client}'s timeout"),
-            Input::Clock { .. } => format!("the change of {who}'s clock"),
-            Input::Link { from, to, .. } => format!("the change of link {from}→{to}"),
-            Input::Disk { .. } => format!("the fault of {who}'s disk"),
-            Input::Decide { .. } => format!("the fault in {who}'s turn"),
+        match *cause {
+            Cause::Boot { .. } => format!("{who}'s boot"),
+            Cause::Crash { .. } => format!("{who}'s crash"),
+            Cause::Pause { .. } => format!("{who}'s pause"),
+            Cause::Signal { signal, .. } => format!("{who}'s {}", signal.name()),
+            Cause::Resume { .. } => format!("{who}'s resume"),
+            Cause::Deliver { message, .. } => format!("{message} ({})", self.message_content(message)),
+            Cause::Lose { message, .. } => format!("the loss of {message}"),
+            Cause::Wake { alarm, .. } => format!("{who}'s alarm {alarm}"),
+            Cause::Synced { sync, .. } => format!("the answer to {who}'s sync {sync}"),
+            Cause::Operate { .. } => "an action of the operator".into(),
+            Cause::Request { client, to, .. } => format!("C{client}'s request to S{to}"),
+            Cause::ClientTimeout { client, .. } => format!("C{client}'s timeout"),
+            Cause::Clock { .. } => format!("the change of {who}'s clock"),
+            Cause::Link { from, to, .. } => format!("the change of link {from}→{to}"),
+            Cause::Disk { .. } => format!("the fault of {who}'s disk"),
+            Cause::Decide { .. } => format!("the fault in {who}'s turn"),
         }
     }
 
     fn describe_cause(&self, cause: &Cause) -> String {
         let who = self.machine_name();
-        match cause.input() {
+        match *cause {
             // `Lifecycle` has the words that other descriptions of a run use for these events too.
-            Input::Boot { node, survivors } => self.describe_boot(node, survivors),
-            Input::Crash { node } => {
+            Cause::Boot { node, ref survivors } => self.describe_boot(node, survivors),
+            Cause::Crash { node } => {
                 Lifecycle::Stops(Stop::Crash).clause(self.name_with_role(node)) + &self.unsynced_suffix(node)
             }
-            Input::Pause { node } => {
+            Cause::Pause { node } => {
                 Lifecycle::Pauses.clause(self.name_with_role(node)) + ": it does nothing, and keeps its memory"
             }
-            Input::Signal { signal, .. } => Lifecycle::Signal(signal).clause(who),
-            Input::Resume { .. } => Lifecycle::Resumes.clause(who),
+            Cause::Signal { signal, .. } => Lifecycle::Signal(signal).clause(who),
+            Cause::Resume { .. } => Lifecycle::Resumes.clause(who),
 
-            Input::Deliver { message, copy, alterations, .. } => {
+            Cause::Deliver { message, copy, ref alterations, .. } => {
                 self.describe_arrival(message, copy, alterations.len())
             }
-            Input::Lose { message, keep: can_arrive_later } => {
+            Cause::Lose { message, keep: can_arrive_later } => {
                 let reason = if self.before.cuts.is_cut(message.from, message.to) { " (the link is cut)" } else { "" };
                 let duration = if can_arrive_later { " for now" } else { "" };
                 format!("{message} is lost{duration}{reason}: {}", self.message_content(message))
             }
 
-            Input::Wake { node, .. } => match self.before.node(node).and_then(|state| state.alarm) {
+            Cause::Wake { node, .. } => match self.before.node(node).and_then(|state| state.alarm) {
                 Some(alarm) => format!("{who}'s alarm rings, {} after it was set", self.seconds_since(alarm.set)),
                 None => format!("{who}'s alarm rings"),
             },
-            Input::Synced { node, sync, status: 0, .. } => {
+            Cause::Synced { node, sync, status: 0, .. } => {
                 format!("{who}'s disk reports sync {sync} as done{}", self.sync_duration_suffix(node))
             }
-            Input::Synced { node, sync, status, .. } => {
+            Cause::Synced { node, sync, status, .. } => {
                 let lost_writes = self.before.node(node).map(|state| state.unsynced.failing()).unwrap_or_default();
                 let duration = self.sync_duration_suffix(node);
                 format!("{who}'s sync {sync} fails{duration}, with status {status}{lost_writes}")
             }
-            Input::Operate { node, operation } => printable(&operation.words(node)).into(),
-            Input::Unknown { .. } => format!("{who} gets an unknown input"),
+            Cause::Operate { node, ref operation } => printable(&operation.words(node)).into(),
 
-            Input::Request { client, operation, attempt, to, body } => {
+            Cause::Request { client, operation, attempt, to, ref body } => {
                 format!("C{client} asks S{to}: {} (operation {operation}, attempt {attempt})", describe_request(body))
             }
-            Input::ClientTimeout { client, operation: number, attempt, last: is_last_attempt } => {
+            Cause::ClientTimeout { client, operation: number, attempt, last: is_last_attempt } => {
                 let mut text = format!("C{client} gets no answer");
                 if let Some(operation) = self.tables.operations.get(client, number)
                     && let Some(request) = operation.attempts.iter().find(|request| request.number == attempt)
@@ -187,16 +185,16 @@ impl Scene<'_> {
                 }
             }
 
-            Input::Clock { jump, ppm, .. } => format!("{who}'s clock {}", clock(jump, ppm)),
-            Input::Link { from, to, up: true } => format!("link {from}→{to} heals"),
-            Input::Link { from, to, up: false } => format!("link {from}→{to} is cut"),
+            Cause::Clock { jump, ppm, .. } => format!("{who}'s clock {}", clock(jump, ppm)),
+            Cause::Link { from, to, up: true } => format!("link {from}→{to} heals"),
+            Cause::Link { from, to, up: false } => format!("link {from}→{to} is cut"),
             // A decision is a fault in the middle of a turn, while a node reacts to one input.
-            Input::Decide { node, n, decision: Decision::Crash, .. } => {
+            Cause::Decide { node, n, decision: Decision::Crash, .. } => {
                 let unsynced = self.unsynced_suffix(node);
                 format!("{} crashes during a turn, after effect {n}{unsynced}", self.name_with_role(node))
             }
-            Input::Decide { decision, .. } => format!("{who} {}", decision.words()),
-            Input::Disk { node, fault } => {
+            Cause::Decide { decision, .. } => format!("{who} {}", decision.words()),
+            Cause::Disk { node, fault } => {
                 format!("{who}'s disk {}", fault.describe(&|file| self.file_name(node, file)))
             }
         }

@@ -194,10 +194,10 @@ mod tests {
         // `views` has the addresses as S1 sees them, and as a client does. The steps are those in the header's table.
         // `10.0.0.22` belongs to a future server, so nobody reaches it.
         let mut views = [1, client].map(|own| Addresses::new(own, &[1, 2, client], vec![1, 2], roster, None));
-        roster.apply(0, 2, Operation::Installs { number: 12, joins_as: None, program: None });
+        roster.apply(0, 2, &Operation::Installs { number: 12, joins_as: None, program: None });
         views.iter_mut().for_each(|view| view.update(&roster));
         assert_eq!(views[0].take_hosts_change(), None);
-        roster.apply(0, 2, Operation::ChangesAddress);
+        roster.apply(0, 2, &Operation::ChangesAddress);
         views.iter_mut().for_each(|view| view.update(&roster));
         let reached = |view: &Addresses| {
             [[10, 0, 0, 2], [10, 0, 0, 12], [10, 1, 0, 12], [10, 0, 0, 22]]
@@ -211,7 +211,7 @@ mod tests {
     #[test]
     fn a_name_without_a_number_follows_a_replacement() {
         let mut roster = Roster::default();
-        roster.apply(0, 2, Operation::Installs { number: 12, joins_as: None, program: None });
+        roster.apply(0, 2, &Operation::Installs { number: 12, joins_as: None, program: None });
         let hosts = Hosts::List(vec!["alpha".into(), "beta node{node}".into()]);
         let text = Addresses::new(1, &[1, 2], vec![2], roster, Some(hosts)).hosts_file();
         assert!(text.starts_with("10.0.0.1 alpha s1\n10.0.0.2 node2 s2\n10.0.0.12 beta node12 s12\n"), "{text}");

@@ -19,9 +19,7 @@ use raftbox_abi::note::{Body, EntryKind, Note, Refusal, Role, kind};
 use raftbox_check::needs::NoteKinds;
 use raftbox_event::sorted::Map;
 use raftbox_event::units::Span;
-use raftbox_event::{
-    Cause, ClientId, Effect, Endpoint, Event, Input, Micros, NodeId, Operation as OperatorEvent, node_index,
-};
+use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, Micros, NodeId, Operation as OperatorEvent, node_index};
 use raftbox_observe::client_line::answer_in;
 use raftbox_observe::links::Cuts;
 use raftbox_observe::logs::{Logs, Meaning, Reported};
@@ -335,7 +333,7 @@ impl Facts {
 
         self.notes.observe(observed);
         match observed.event {
-            Event::Cause(cause) if let Input::Request { client, operation, body, .. } = cause.input() => {
+            &Event::Cause(Cause::Request { client, operation, ref body, .. }) => {
                 self.observe_request(client, operation, body);
             }
             Event::Cause(Cause::ClientTimeout { client, operation, last: true, .. }) => {

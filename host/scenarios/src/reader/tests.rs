@@ -46,7 +46,7 @@ fn each_wrong_type_of_each_key_gets_our_words_and_its_place() {
     let lesson = |text: &str| if text.starts_with("title") { text.into() } else { format!("title = ''\n{text}") };
     let keys = [
         try_all::<Scenario>(|text| Scenario::read("a", text, None).err()),
-        try_all::<Lesson>(|text| LessonFile::read("a", &lesson(text)).err()),
+        try_all::<Lesson>(|text| LessonFile::read("a", &lesson(text), None).err()),
         try_all::<Declaration>(|text| Declaration::read(text).err()),
     ];
     println!("{keys:?} keys");

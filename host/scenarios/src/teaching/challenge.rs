@@ -3,7 +3,9 @@
 //! raftbox's checkers decide whether the student has succeeded, and a link to the run proves it.
 
 use crate::Mistake;
-use crate::compat::lesson::Goal;
+use crate::fact::Fact;
+use crate::full_name;
+use crate::step::Step;
 use serde::Deserialize;
 
 /// The scenario whose variants the challenges use.
@@ -34,6 +36,31 @@ pub struct Challenge {
     pub section: String,
     /// The goal.
     pub goal: Goal,
+}
+
+/// A task for the student.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Goal {
+    /// The task.
+    #[serde(rename = "do")]
+    pub what: String,
+    /// The variant in which to do it; by default the scenario itself.
+    pub variant: Option<String>,
+    /// The property that must be violated.
+    pub violates: Option<String>,
+    /// The fact that must be true.
+    pub fact: Option<Fact>,
+    /// A solution.
+    pub by: Vec<Step>,
+}
+
+impl Goal {
+    /// The name of the scenario or variant of the task, for the lesson with this name.
+    #[must_use]
+    pub fn scenario(&self, lesson: &str) -> String {
+        self.variant.as_ref().map_or_else(|| lesson.to_owned(), |variant| full_name(lesson, variant))
+    }
 }
 
 impl Challenge {

@@ -164,6 +164,12 @@ fn select_run(previous: &str, scenario: Option<&String>, variant: Option<&String
 }
 
 impl Lesson {
+    /// Whether a TOML file is a lesson, and not a scenario.
+    #[must_use]
+    pub fn is_one(text: &str) -> bool {
+        toml::de::DeTable::parse_recoverable(text).0.get_ref().contains_key("title")
+    }
+
     /// Reads a file with beats, or with the steps of release 0.1.3. `scenario` is the default for its key of that name.
     ///
     /// # Errors
@@ -173,7 +179,7 @@ impl Lesson {
         // The reader of the old format also reports a missing title.
         let has_old_format = table.contains_key("step") && !table.contains_key("beat");
         if has_old_format || !table.contains_key("title") {
-            return LessonFile::with_scenario(path, text, scenario).map(Self::from);
+            return LessonFile::read(path, text, scenario).map(Self::from);
         }
         let source = Source::new(path, text);
         let file: File = read_table(path, text, table)?;

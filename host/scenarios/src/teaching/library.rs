@@ -65,9 +65,6 @@ mod tests {
             assert_eq!(lesson.about.topic == LECTURE, !lesson.exercise.is_empty(), "{name}");
         }
         assert_eq!(all.iter().filter(|(_, one)| one.about.rule.is_some() && one.task.is_some()).count(), 6);
-        let is_shown =
-            |name| all.iter().any(|(own, one)| *own == name || one.beats().any(|beat| parted(&beat.run).0 == name));
-        assert!(crate::compat::lesson::LESSONS.iter().all(|(name, _)| is_shown(*name)));
         assert_eq!(Lesson::built_in("commit-beyond").unwrap().0, "late-append");
     }
 }

@@ -390,7 +390,7 @@ mod tests {
         let mut network = Network::new(1, &policy(), 2, 1);
         network.set(A, B, false);
         assert_eq!(network.cuts(), [(A, B)]);
-        assert!(!network.is_up(A, B) && network.is_up(B, A));
+        assert!(!network.connects(A, B) && network.connects(B, A));
     }
 
     #[test]

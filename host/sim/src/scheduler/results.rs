@@ -11,7 +11,7 @@
 //! are a node's reports of its own state.
 
 use super::Scheduler;
-use raftbox_event::{Cause, Decision, DiskEncounter, Effect, Event, Input, MessageName, Micros, NodeId, SyncedBytes};
+use raftbox_event::{Cause, Decision, DiskEncounter, Effect, Event, MessageName, Micros, NodeId, SyncedBytes};
 use raftbox_observe::Observed;
 
 impl Scheduler {
@@ -75,31 +75,31 @@ impl Scheduler {
     #[inline]
     fn observe_cause(&mut self, at: Micros, cause: &Cause) {
         let queue = self.timeline.queue_mut();
-        match cause.input() {
-            Input::Boot { node, .. } => {
+        match *cause {
+            Cause::Boot { node, .. } => {
                 self.nodes.observe_boot(node);
                 self.disks.observe_boot(node);
             }
-            Input::Crash { node } => self.observe_down(at, node),
-            Input::Decide { node, decision: Decision::Crash, .. } => {
+            Cause::Crash { node } => self.observe_down(at, node),
+            Cause::Decide { node, decision: Decision::Crash, .. } => {
                 self.nodes.observe_crash_point(node);
                 self.observe_down(at, node);
             }
-            Input::Pause { node } => self.nodes.observe_pause(node),
-            Input::Resume { node } => self.nodes.observe_resume(at, node, self.messages.network_mut(), queue),
-            Input::Clock { node, jump, ppm } => self.nodes.observe_clock(at, node, jump, ppm),
+            Cause::Pause { node } => self.nodes.observe_pause(node),
+            Cause::Resume { node } => self.nodes.observe_resume(at, node, self.messages.network_mut(), queue),
+            Cause::Clock { node, jump, ppm } => self.nodes.observe_clock(at, node, jump, ppm),
             // The operator, a simulated administrator, kills its own program when a request times out. That is no
             // fault.
-            Input::Signal { node, .. } if !self.programs.is_operator(node) => self.nodes.observe_signal(node),
+            Cause::Signal { node, .. } if !self.programs.is_operator(node) => self.nodes.observe_signal(node),
 
-            Input::Decide { node, decision: Decision::Failed { .. }, .. } => self.nodes.observe_disk_error(node),
-            Input::Synced { node, status, .. } if status != 0 => self.nodes.observe_disk_error(node),
-            Input::Link { from, to, up } => self.messages.network_mut().set(from, to, up),
+            Cause::Decide { node, decision: Decision::Failed { .. }, .. } => self.nodes.observe_disk_error(node),
+            Cause::Synced { node, status, .. } if status != 0 => self.nodes.observe_disk_error(node),
+            Cause::Link { from, to, up } => self.messages.network_mut().set(from, to, up),
 
-            Input::Request { client, operation, attempt, .. } => {
+            Cause::Request { client, operation, attempt, .. } => {
                 self.workload.observe_request(at, client, operation, attempt, queue);
             }
-            Input::ClientTimeout { client, last, .. } => {
+            Cause::ClientTimeout { client, last, .. } => {
                 self.workload.observe_timeout(at, client, last, queue);
                 self.start_audit_if_ready();
             }

@@ -104,10 +104,6 @@ impl Workload {
         Self { rotation_size, quirks, ..Self::new(seed, &scenario.clients, scenario.nodes) }
     }
 
-    pub(crate) fn quirks_mut(&mut self) -> &mut Quirks {
-        &mut self.quirks
-    }
-
     pub(super) fn reseed(&mut self, seed: u64) {
         self.seed = seed;
     }

@@ -4,7 +4,7 @@
 
 use super::values::{parse_quantity, parse_range};
 use raftbox_event::units::Span;
-use raftbox_event::{Cause, Effect, Endpoint, Event, Input, MessageName, NodeId};
+use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, NodeId};
 use raftbox_explain::view::lane;
 use raftbox_observe::Observed;
 use raftbox_scenario::step::Name;
@@ -78,7 +78,7 @@ fn concerns(event: &Event<'_>, name: Endpoint) -> bool {
             [from, to].contains(&&name)
         }
         Event::Cause(Cause::Link { from, to, .. }) => [from, to].contains(&&name),
-        _ if let Some(Input::Request { to, .. }) = event.input()
+        _ if let Some(&Cause::Request { to, .. }) = event.cause()
             && name == Endpoint::Node(to) =>
         {
             true

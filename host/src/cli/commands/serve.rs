@@ -17,8 +17,8 @@ use crate::environment::Environment;
 use crate::{Error, assets, pack, site};
 use live::Live;
 use raftbox_event::trace::Keep;
-use raftbox_scenario::compat::lesson::LessonFile;
 use raftbox_scenario::plan::Header;
+use raftbox_scenario::teaching::Lesson;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::hunt::{cores, judge};
@@ -56,7 +56,7 @@ fn build_site(args: &Args, environment: &Environment, out: &mut dyn Write) -> Re
     let Some(file) = &args.run else { return Ok(Site::new(assets::find_or_build_page(environment, out)?, None)) };
 
     let is_toml = file.extension().is_some_and(|extension| extension == "toml");
-    if is_toml && LessonFile::is_one(&files::read_scenario(file)?) {
+    if is_toml && Lesson::is_one(&files::read_scenario(file)?) {
         let lesson = Checked::read(&file.to_string_lossy(), environment)?;
         let extra_files = site::html::lesson_files(&lesson, environment).into_iter().collect();
         let mut site = Site::new(assets::find_or_build_page(environment, out)?, None);
@@ -135,7 +135,7 @@ fn measure_likelihood(
     environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<Vec<u8>, Error> {
-    let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
+    let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.broken;
     let mut explainer = Explainer { nodes, threads: cores(), environment, err: out };
     let mut accounts = explainer.explain_run(header, &failures, &Questions { likelihood: true }, &mut io::sink())?;
 

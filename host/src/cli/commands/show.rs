@@ -162,7 +162,7 @@ fn explain(
         return Ok((header, seed_account));
     }
 
-    let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, &header))?.failures;
+    let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, &header))?.broken;
     let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
     let breach = breaches.find(|breach| breach.property == property).ok_or_else(|| wrong(PASSES_NOW))?;
 

@@ -114,7 +114,7 @@ pub(crate) fn print_end_of_single_run(
 
     // The printed run cannot have shown these: only the search runs a seed twice, and a test's own output does not say
     // why its failure gives no result.
-    for failure in summary.failures.values().flatten() {
+    for failure in summary.failed.values().flatten() {
         if failure.property == DETERMINISM {
             writeln!(out, "{}: {}", failure.property, failure.what)?;
         } else if is_test && !failure.is_violation() {

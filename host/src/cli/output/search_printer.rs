@@ -121,7 +121,7 @@ impl<'a> SearchPrinter<'a> {
         let seeds = format_seed_count(summary.seeds);
         let has_no_result = summary.conclusion() == Conclusion::NoResult;
         let scope = summary.scope();
-        match summary.failures.len() {
+        match summary.failed.len() {
             0 if has_no_result && !scope.earns_pass() => format!("{seeds}, no result"),
             0 if scope.total(Topic::Known) > Some(0) => format!("{seeds}, only known failures"),
             0 if self.text_style() == TextStyle::Hunt => format!("{seeds}, no violations"),

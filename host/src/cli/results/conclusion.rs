@@ -15,7 +15,7 @@ use raftbox_tools::search::{Conclusion, Stop};
 
 /// Whether the search of a test program has ended as planned, and has run no test.
 pub(crate) fn ran_no_test(summary: &Summary) -> bool {
-    summary.failures.is_empty()
+    summary.failed.is_empty()
         && matches!(summary.stopped, None | Some(Stop::Budget))
         && summary.scope().total(Topic::Test) == Some(0)
 }
@@ -47,7 +47,7 @@ pub(crate) fn exit_code(summaries: &[Summary]) -> u8 {
 
 /// Whether the report of a search prints a gap. Most gaps only limit a pass, so they are left out if all seeds fail.
 pub(crate) fn is_relevant_gap(gap: &Gap, summary: &Summary) -> bool {
-    let has_passing_seed = summary.failures.is_empty() || (summary.failures.len() as u64) < summary.seeds;
+    let has_passing_seed = summary.failed.is_empty() || (summary.failed.len() as u64) < summary.seeds;
     // A lack of tests counts only for the whole command, so `print_test_totals` prints it.
     (has_passing_seed || gap.outlasts_failures()) && !ran_no_test(summary)
 }

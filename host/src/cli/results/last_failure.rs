@@ -52,7 +52,7 @@ pub(crate) struct LastFailure {
 /// first.
 pub(crate) fn example(summary: &Summary, chosen: Option<u64>) -> Option<(u64, &Failure)> {
     if let Some(seed) = chosen {
-        return Some((seed, summary.failures.get(&seed)?.first()?));
+        return Some((seed, summary.failed.get(&seed)?.first()?));
     }
     let cause = *summary.causes_by_frequency().first()?;
     Some((cause.seed, &cause.first))

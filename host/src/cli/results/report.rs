@@ -140,7 +140,7 @@ impl Report<'_> {
             seed: self.header.plan.seed,
             digest: self.digest(),
             events: self.record.trace.events(),
-            failures: self.failures(),
+            broken: self.failures(),
             tally: self.counts.clone(),
         }
     }

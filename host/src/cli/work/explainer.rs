@@ -69,7 +69,7 @@ pub(crate) fn cases_of_search<'a>(built: &Built, summary: &'a Summary, questions
     let mut cases = Vec::new();
     for (seed, breach) in examples::to_explain(summary, likelihood_seed) {
         let wants_likelihood = likelihood_seed == Some(seed) && cases.is_empty();
-        cases.push(Case { header: built.header(seed), breach, failures: &summary.failures[&seed], wants_likelihood });
+        cases.push(Case { header: built.header(seed), breach, failures: &summary.failed[&seed], wants_likelihood });
     }
     cases
 }

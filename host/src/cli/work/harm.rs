@@ -33,7 +33,7 @@ pub(crate) fn write(
     let file_name = file.to_string_lossy();
     let mut reason_for_no_file = "no seed has broken a rule of Raft in its facts";
 
-    for (&seed, failures) in &summary.failures {
+    for (&seed, failures) in &summary.failed {
         let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
         let Some(breach) = breaches.find(|breach| breach.is_from_facts()) else { continue };
         if built.scenario.client_programs() == 0 {
@@ -86,7 +86,7 @@ fn without_idle_failpoints(built: &Built, seed: u64, breach: &Breach) -> Result<
         let mut changed = original.clone();
         changed.plan.scenario.faults.sites = None;
 
-        let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, &changed))?.failures;
+        let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, &changed))?.broken;
         let mut breaches = failures.into_iter().filter_map(|failure| failure.breach);
         if let Some(same) = breaches.find(|other| other.property == breach.property) {
             return Ok((changed, same));

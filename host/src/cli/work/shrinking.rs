@@ -93,7 +93,7 @@ pub(crate) fn shrink_and_save(
 /// Returns the account of a result, with the faults that it needs. `header` is that of the result.
 fn explain(explainer: &Explainer<'_>, header: &Header, shrunk: &Shrunk) -> Result<Option<SeedAccount>, Error> {
     let nodes = explainer.nodes;
-    let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
+    let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.broken;
     let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
     let Some(breach) = breaches.find(|breach| breach.property == shrunk.property) else { return Ok(None) };
     // The first Ctrl-C only ends the shrinking, and its best result still gets an account.

@@ -14,13 +14,17 @@
 //! | 3 | 0.1.3 | the two hashes, also for programs and tests | counts for `raftbox merge`, and `search` |
 //! | 4 | since 0.1.4 | the same | keys of causes, the scope, and lines for a search without a seed or a used budget |
 
+use crate::hunt::ledger::StoredFailure;
 use crate::hunt::ledger::{self, Before, RunNames, plan_prefix, short_hash};
 use crate::hunt::tally::Tally;
 use crate::scope::{Absence, Item, Scope, Topic};
 use crate::search::About;
+use raftbox_check::Breach;
+use raftbox_observe::EventRef;
 use raftbox_scenario::Library;
 use raftbox_scenario::compat::kept_releases::RELEASES;
 use raftbox_scenario::compat::schedule_flag::without_schedule;
+use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use serde::{Deserialize, Deserializer};
 use std::collections::BTreeMap;
@@ -133,5 +137,13 @@ impl Before {
         names.identical.push(old_name.clone());
         names.related_prefixes.push(old_name);
         Self::read_for_names(text, &names)
+    }
+}
+
+/// Recovers a failure from a line that has only its text. The time of its violation is unknown.
+pub(crate) fn failure_from_text(StoredFailure { property, event, what }: StoredFailure) -> Failure {
+    match event {
+        Some(event) => Breach::from_ledger_text(&property, EventRef { event, at: 0 }, &what).into(),
+        None => Failure::new(&property, None, what),
     }
 }

@@ -13,7 +13,7 @@
 use raftbox_abi::client::{Attempt, Operation, Reason, Reply, Request};
 use raftbox_abi::note::{Body, EntryKind, Role};
 use raftbox_check::Caveat;
-use raftbox_event::{ClientId, Effect, Event, Input};
+use raftbox_event::{Cause, ClientId, Effect, Event};
 use raftbox_observe::Observed;
 use raftbox_scenario::fact::{Fact, Facts, OfNode, Quantity};
 use raftbox_scenario::judgement::{EXPECTATION, Failure};
@@ -129,7 +129,7 @@ impl ObservedFeatures {
         }));
 
         match observed.event {
-            Event::Cause(cause) if let Input::Request { client, operation, attempt, body, .. } = cause.input() => {
+            &Event::Cause(Cause::Request { client, operation, attempt, ref body, .. }) => {
                 if let Some(kind) = kind_of_optional_request(body) {
                     self.pending.insert((client, Attempt { operation, attempt }.pack()), kind);
                 }

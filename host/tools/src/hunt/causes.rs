@@ -17,14 +17,12 @@
 //! In unit tests and ordinary servers (*programs*), a later failure can be independent of the first, so it can count
 //! too. A known bug of a Raft library must not hide the user's own, so the failure after it counts as the first one.
 
-use crate::compat::failures as released;
 use raftbox_check::programs::{ELECTION_SAFETY, PROGRAMS};
 use raftbox_check::{LINEARIZABILITY, is_step_rule};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::judgement::{CauseKey, Failure};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::OnceLock;
 
 /// A cause of failures.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,9 +41,12 @@ pub struct Cause {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Tested {
+    /// A cluster of Raft nodes that are written for raftbox.
     #[default]
     Guests,
+    /// A cluster of ordinary servers.
     Programs,
+    /// A test in Go or Rust, or a WASI command.
     Test,
 }
 
@@ -111,8 +112,6 @@ fn split_off_library_bugs(failures: &[Failure]) -> (&[Failure], &[Failure]) {
 pub struct Causes {
     by_key: BTreeMap<CauseKey, Cause>,
     tested: Tested,
-    /// The causes in the type that earlier releases exported, cached for `sorted` until the next failure.
-    pub(crate) released: OnceLock<Vec<released::Cause>>,
 }
 
 impl Causes {
@@ -122,7 +121,6 @@ impl Causes {
 
     /// Adds the failures of a seed, the first one first. Returns whether one of their causes is new.
     pub(crate) fn insert(&mut self, seed: u64, failures: &[Failure]) -> bool {
-        self.released.take();
         let mut is_new = false;
         for failure in self.tested.with_own_causes(failures) {
             let new = || Cause { seed, first: failure.clone(), seeds: 0, later: BTreeMap::new() };
@@ -160,10 +158,11 @@ fn length_and_seed(seed: u64, first: &Failure) -> (u64, u64) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raftbox_scenario::compat::released::failures::Broken;
+    use crate::compat::ledgers::failure_from_text;
+    use crate::hunt::ledger::StoredFailure;
 
-    fn broken(property: &str, event: u64, what: &str) -> Broken {
-        Broken { property: property.into(), event: Some(event), what: what.into() }
+    fn broken(property: &str, event: u64, what: &str) -> Failure {
+        failure_from_text(StoredFailure { property: property.into(), event: Some(event), what: what.into() })
     }
 
     #[test]
@@ -171,14 +170,17 @@ mod tests {
         let mut causes = Causes::default();
         let late = broken("liveness", 900, "S1 does not answer");
         let may_follow = broken("log-matching", 950, "S1 differs from S2");
-        assert!(causes.add(1, &[late, may_follow]), "it is the first one");
-        assert!(!causes.add(2, &[broken("liveness", 700, "S3 does not answer")]));
-        assert!(causes.add(3, &[broken("log-matching", 300, "S2 differs from S3")]));
-        assert!(!causes.add(4, &[]), "nothing failed");
-        let all: Vec<(u64, &str, u64)> =
-            causes.sorted().iter().map(|cause| (cause.seed, cause.first.property.as_str(), cause.seeds)).collect();
+        assert!(causes.insert(1, &[late, may_follow]), "it is the first one");
+        assert!(!causes.insert(2, &[broken("liveness", 700, "S3 does not answer")]));
+        assert!(causes.insert(3, &[broken("log-matching", 300, "S2 differs from S3")]));
+        assert!(!causes.insert(4, &[]), "nothing failed");
+        let all: Vec<(u64, &str, u64)> = causes
+            .shortest_first()
+            .iter()
+            .map(|cause| (cause.seed, cause.first.property.as_str(), cause.seeds))
+            .collect();
         assert_eq!(all, [(3, "log-matching", 1), (2, "liveness", 2)]);
-        assert_eq!(causes.sorted()[1].later, BTreeMap::from([("log-matching".to_owned(), 1)]));
+        assert_eq!(causes.shortest_first()[1].later, BTreeMap::from([("log-matching".to_owned(), 1)]));
     }
 
     #[test]
@@ -189,13 +191,13 @@ mod tests {
         // causes. So are the exit codes 3 and 4, and the two tests of seed 6.
         let (one, other) = ("2: panic: index 3; at a.go:5", "2: panic: index 4; at a.go:9");
         let mut causes = Causes::of(Tested::Programs);
-        assert!(causes.add(1, &[ends("S1", 1, one), ends("S2", 2, one), ends("C1", 3, "1")]));
-        assert!(!causes.add(2, &[ends("S3", 1, &one.replace('3', "7"))]), "another machine, and another number");
-        assert!(causes.add(3, &[ends("S2", 1, one), ends("S2", 4, other), broken(LINEARIZABILITY, 5, "stale")]));
-        assert!(causes.add(4, &[ends("S1", 6, "3")]) && causes.add(5, &[ends("S1", 7, "4")]));
+        assert!(causes.insert(1, &[ends("S1", 1, one), ends("S2", 2, one), ends("C1", 3, "1")]));
+        assert!(!causes.insert(2, &[ends("S3", 1, &one.replace('3', "7"))]), "another machine, and another number");
+        assert!(causes.insert(3, &[ends("S2", 1, one), ends("S2", 4, other), broken(LINEARIZABILITY, 5, "stale")]));
+        assert!(causes.insert(4, &[ends("S1", 6, "3")]) && causes.insert(5, &[ends("S1", 7, "4")]));
         let test = |name: &str| broken(PROGRAMS, 8, &format!("C1 fails {name}: it failed"));
-        assert!(causes.add(6, &[test("Test2A"), test("Test2B")]));
-        let seeds: Vec<u64> = causes.sorted().iter().map(|cause| cause.seeds).collect();
-        assert_eq!((seeds, &causes.sorted()[0].later), (vec![3, 1, 1, 1, 1, 1, 1], &[("C1".into(), 1)].into()));
+        assert!(causes.insert(6, &[test("Test2A"), test("Test2B")]));
+        let seeds: Vec<u64> = causes.shortest_first().iter().map(|cause| cause.seeds).collect();
+        assert_eq!((seeds, &causes.shortest_first()[0].later), (vec![3, 1, 1, 1, 1, 1, 1], &[("C1".into(), 1)].into()));
     }
 }

@@ -20,7 +20,7 @@
 //! ```
 
 use crate::scope::Scope;
-use raftbox_scenario::compat::released::failures::Broken;
+use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::{Header, sha256};
 use raftbox_scenario::{Library, Scenario};
 use serde::de::DeserializeOwned;
@@ -42,7 +42,26 @@ pub struct Entry {
     pub digest: String,
     /// The properties that were violated or could not be judged. A seed that passed has none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub broken: Vec<Broken>,
+    pub broken: Vec<StoredFailure>,
+}
+
+/// The text of a failure in a ledger.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct StoredFailure {
+    /// The name of the property. In a Go or Rust test, the name of the test.
+    pub property: String,
+    /// The event that violated it, from 0; `None` if it is undecided.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub event: Option<u64>,
+    /// The violation, or the reason why it is undecided.
+    pub what: String,
+}
+
+impl From<&Failure> for StoredFailure {
+    fn from(failure: &Failure) -> Self {
+        Self { property: failure.property.clone(), event: failure.event, what: failure.what.clone() }
+    }
 }
 
 /// Returns the name of the run of a header. It does not depend on the seed.
@@ -201,7 +220,7 @@ mod tests {
             let plan = Plan { scenario: Scenario::default(), seed: 3, interventions: Vec::new() };
             Header::new(plan, guest.to_owned())
         };
-        let broken = vec![Broken { property: "notes".into(), event: None, what: "x".into() }];
+        let broken = vec![StoredFailure { property: "notes".into(), event: None, what: "x".into() }];
         let line = |guest: &str, seed, broke: bool| {
             let broken = if broke { broken.clone() } else { Vec::new() };
             Entry { broken, ..entry(&name(&header(guest)), seed, "d") }.line()
@@ -234,7 +253,7 @@ mod tests {
                 Header::new(Plan { scenario, seed: 0, interventions: Vec::new() }, guest.into())
             };
             let then = name(&header(then, "a"));
-            let broken = vec![Broken { property: "liveness".into(), event: None, what: "x".into() }];
+            let broken = vec![StoredFailure { property: "liveness".into(), event: None, what: "x".into() }];
             let text = entry(&then, 1, "1").line() + &Entry { broken, ..entry(&then, 2, "2") }.line();
             for guest in ["a", "b"] {
                 let changed = header(now.clone(), guest);
@@ -255,7 +274,7 @@ mod tests {
 
     #[test]
     fn two_ledgers_are_one_behind_the_other_and_the_later_line_counts() {
-        let broken = vec![Broken { property: "notes".into(), event: Some(7), what: "a\nline".into() }];
+        let broken = vec![StoredFailure { property: "notes".into(), event: Some(7), what: "a\nline".into() }];
         let last = Entry { broken, ..entry("a", 1, "3") };
         let lines = [entry("a", 1, "1"), entry("b", 1, "2"), last.clone(), entry("a", 2, "4")];
         let text: String = lines.iter().map(Entry::line).collect();

@@ -8,7 +8,7 @@ use super::{Sample, SampleResult};
 use crate::hunt::judge_and_observe;
 use crate::scope::{KeptGoal, Topic};
 use raftbox_check::{Breach, BreachKind, Caveat};
-use raftbox_event::{Event, Input, Micros, MoveStage, Operation};
+use raftbox_event::{Cause, Event, Micros, MoveStage, Operation};
 use raftbox_observe::Observed;
 use raftbox_scenario::judgement::{CauseKey, Failure};
 use raftbox_scenario::plan::Header;
@@ -48,8 +48,8 @@ pub fn is_alike(original: &Breach, other: &Breach) -> bool {
 /// Returns the name of the move that enters a stage in this event.
 fn move_in_stage<'a>(observed: &Observed<'a>, wanted: MoveStage) -> Option<&'a str> {
     let Event::Cause(cause) = observed.event else { return None };
-    match cause.input() {
-        Input::Operate { operation: Operation::Move(stage, name), .. } if stage == wanted => Some(name),
+    match *cause {
+        Cause::Operate { operation: Operation::Move(stage, ref name), .. } if stage == wanted => Some(name),
         _ => None,
     }
 }
@@ -76,7 +76,7 @@ pub(super) fn sample<E: Engine<Turn>>(
     let Some(outcome) = outcome else { return Ok(Sample { seed, result: SampleResult::Undecided }) };
 
     let scope = outcome.tally.scope();
-    let mut breaches = outcome.failures.iter().filter_map(|failure| failure.breach.as_ref());
+    let mut breaches = outcome.broken.iter().filter_map(|failure| failure.breach.as_ref());
     let result = if let Some(breach) = breaches.find(|breach| is_alike(original, breach)) {
         let mut moves = Vec::new();
         for (began_at, name) in begun_moves.into_iter().rev() {
@@ -88,7 +88,7 @@ pub(super) fn sample<E: Engine<Turn>>(
         let faults = effective_kinds.map(|(kind, _)| kind.to_owned()).collect();
         let has_completed_move = first_completion.is_some_and(|completed_at| completed_at <= breach.at);
         SampleResult::Fails(Witness { at: breach.at, moves, has_completed_move, faults })
-    } else if outcome.failures.iter().any(Failure::is_violation) {
+    } else if outcome.broken.iter().any(Failure::is_violation) {
         SampleResult::FailsOtherwise
     } else if outcome.is_well() {
         let goal = KeptGoal { situation: situation.clone(), property: original.property.to_string() };

@@ -104,6 +104,9 @@ fn locate_payloads(events: &[u8]) -> (Payloads, BTreeMap<Direction, Vec<Segment>
                 | Effect::Halted { reason: bytes, .. },
             ) => payloads.push((last_bytes(bytes), Place::Other)),
             Event::Cause(Cause::Request { body, .. }) => payloads.push((last_bytes(&body), Place::Other)),
+            Event::Cause(Cause::Operate { operation, .. }) => {
+                payloads.push((last_bytes(operation.text().as_bytes()), Place::Other));
+            }
             _ => {}
         }
     }

@@ -14,7 +14,7 @@ use super::repairs::{Recovery, Repairs};
 use super::writes::{Answers, Writes};
 use raftbox_abi::note::{Body, Note};
 use raftbox_check::Checkers;
-use raftbox_event::{Cause, Effect, Endpoint, Event, Input, Micros, NodeId};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_scenario::fact::{Facts, OfNode, Quantity, Value};
 use raftbox_scenario::{FaultKind, Scenario};
@@ -55,7 +55,7 @@ struct AfterFaults {
 
 /// Whether a client of guests has to try again, or gives up.
 fn is_retry(observed: &Observed<'_>) -> bool {
-    matches!(observed.event.input(), Some(Input::Request { attempt: 1.., .. } | Input::ClientTimeout { .. }))
+    matches!(observed.event.cause(), Some(&Cause::Request { attempt: 1.., .. } | &Cause::ClientTimeout { .. }))
 }
 
 impl Meter {

@@ -11,7 +11,7 @@
 //! 1 s crash    2 s restart    6 s last attempt, in vain                  more than 4 s
 //! ```
 
-use raftbox_event::{Event, Input, Micros, NodeId, is_server};
+use raftbox_event::{Cause, Event, Micros, NodeId, is_server};
 use raftbox_observe::Observed;
 use std::collections::BTreeSet;
 
@@ -42,10 +42,10 @@ impl Repairs {
     #[inline]
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         let Event::Cause(cause) = observed.event else { return };
-        let change = match cause.input() {
-            Input::Boot { node, .. } if is_server(node) && !self.started.insert(node) => Change::Repair,
-            Input::Link { up: true, .. } | Input::Resume { .. } => Change::Repair,
-            Input::Link { up: false, .. } | Input::Pause { .. } | Input::Signal { .. } => Change::Fault,
+        let change = match *cause {
+            Cause::Boot { node, .. } if is_server(node) && !self.started.insert(node) => Change::Repair,
+            Cause::Link { up: true, .. } | Cause::Resume { .. } => Change::Repair,
+            Cause::Link { up: false, .. } | Cause::Pause { .. } | Cause::Signal { .. } => Change::Fault,
             _ if observed.is_crash() => Change::Fault,
             _ => return,
         };

@@ -13,7 +13,7 @@ use raftbox_abi::client::{self, Reply, Request};
 use raftbox_abi::note::{Body, Role};
 use raftbox_check::programs::KILLED;
 use raftbox_event::{
-    Change, ClientId, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, Input, Lever, MessageName, Micros,
+    Cause, Change, ClientId, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, Lever, MessageName, Micros,
     MoveStage, NodeId, Operation, Signal, is_server,
 };
 use raftbox_observe::Observed;
@@ -218,7 +218,7 @@ impl Counter {
     #[inline]
     pub fn observe(&mut self, &Observed { at, event, note, .. }: &Observed<'_>) {
         match event {
-            Event::Cause(cause) => self.observe_input(cause.input(), at),
+            Event::Cause(cause) => self.observe_cause(cause, at),
             Event::Effect(Effect::Sent { message, .. }) => {
                 self.has_traffic |= matches!((message.from, message.to), (Endpoint::Node(_), Endpoint::Node(_)));
                 self.has_requests |= matches!(message.from, Endpoint::Client(_));
@@ -249,9 +249,9 @@ impl Counter {
     }
 
     #[inline]
-    fn observe_input(&mut self, input: Input<'_>, at: Micros) {
-        match input {
-            Input::Deliver { message, copy, alterations, .. } => {
+    fn observe_cause(&mut self, cause: &Cause, at: Micros) {
+        match *cause {
+            Cause::Deliver { message, copy, ref alterations, .. } => {
                 if self.forget_lost(message) {
                     self.add(Happening::LateDelivery);
                 }
@@ -261,7 +261,7 @@ impl Counter {
                     self.add(Happening::Duplicate);
                 }
             }
-            Input::Lose { message, keep } => {
+            Cause::Lose { message, keep } => {
                 self.add(Happening::Loss);
                 self.has_blocked = self.has_blocked || self.cuts.contains_key(&(message.from, message.to));
                 self.forget_lost(message);
@@ -269,44 +269,44 @@ impl Counter {
                     self.bucket_of(message).push(message);
                 }
             }
-            Input::Link { from, to, up: true } => record_end(&mut self.cuts, &(from, to), at),
-            Input::Link { from, to, up: false } => {
+            Cause::Link { from, to, up: true } => record_end(&mut self.cuts, &(from, to), at),
+            Cause::Link { from, to, up: false } => {
                 record_start(&mut self.cuts, (from, to), at);
                 self.add(Happening::Cut);
             }
-            Input::Boot { node, survivors } => self.observe_boot(node, !survivors.is_empty()),
-            Input::Crash { .. } => self.add(Happening::Crash),
-            Input::Pause { node } => {
+            Cause::Boot { node, ref survivors } => self.observe_boot(node, !survivors.is_empty()),
+            Cause::Crash { .. } => self.add(Happening::Crash),
+            Cause::Pause { node } => {
                 record_start(&mut self.pauses, node, at);
                 self.add(Happening::Pause);
             }
-            Input::Resume { node } => record_end(&mut self.pauses, &node, at),
-            Input::Signal { node, signal: Signal::Terminate } => {
+            Cause::Resume { node } => record_end(&mut self.pauses, &node, at),
+            Cause::Signal { node, signal: Signal::Terminate } => {
                 self.terminating.insert(node);
                 self.requested.insert(FaultKind::Terminate);
             }
-            Input::Signal { signal: Signal::Kill, .. } => _ = self.requested.insert(FaultKind::Kill),
-            Input::Clock { jump, .. } => {
+            Cause::Signal { signal: Signal::Kill, .. } => _ = self.requested.insert(FaultKind::Kill),
+            Cause::Clock { jump, .. } => {
                 self.add(Happening::ClockChange);
                 // At time 0, a clock only gets its first state. The repair at the end changes only its drift.
                 if at > 0 && jump != 0 {
                     self.requested.insert(FaultKind::Clock);
                 }
             }
-            Input::Synced { node, status: 0, .. } => self.has_lied |= self.lying_disks.contains(&node),
-            Input::Synced { .. } => self.add(Happening::FailedSync),
-            Input::Disk { node, fault } => self.observe_disk(node, fault),
-            Input::Decide { decision, .. } => self.observe_decision(decision),
-            Input::Request { client, to, body, .. } => match kind_of_request(body, to) {
+            Cause::Synced { node, status: 0, .. } => self.has_lied |= self.lying_disks.contains(&node),
+            Cause::Synced { .. } => self.add(Happening::FailedSync),
+            Cause::Disk { node, fault } => self.observe_disk(node, fault),
+            Cause::Decide { decision, .. } => self.observe_decision(decision),
+            Cause::Request { client, to, ref body, .. } => match kind_of_request(body, to) {
                 Some(kind) => {
                     self.requested_faults.insert(client, kind);
                     self.requested.insert(kind);
                 }
                 None => _ = self.requested_faults.remove(&client),
             },
-            Input::ClientTimeout { .. } => self.add(Happening::ClientTimeout),
-            Input::Operate { node, operation } => self.observe_operation(node, operation),
-            Input::Wake { .. } | Input::Unknown { .. } => {}
+            Cause::ClientTimeout { .. } => self.add(Happening::ClientTimeout),
+            Cause::Operate { node, ref operation } => self.observe_operation(node, operation),
+            Cause::Wake { .. } => {}
         }
     }
 
@@ -374,8 +374,8 @@ impl Counter {
         *self.performed_levers.entry(kind).or_default() += 1;
     }
 
-    fn observe_operation(&mut self, node: NodeId, operation: Operation<'_>) {
-        match operation {
+    fn observe_operation(&mut self, node: NodeId, operation: &Operation) {
+        match *operation {
             Operation::Confirms(change) => {
                 self.accepted.insert(FaultKind::Members);
                 self.add(match change {
@@ -390,7 +390,7 @@ impl Counter {
             Operation::Pulls(lever, _) => _ = self.requested.insert(FaultKind::of_lever(lever)),
             Operation::ChangesAddress => self.add(Happening::AddressChange),
             Operation::Upgrades(_) => self.add(Happening::Upgrade),
-            Operation::Move(stage, name) => {
+            Operation::Move(stage, ref name) => {
                 *self.moves.entry(name.to_owned()).or_default() += u64::from(stage == MoveStage::Reaches);
             }
             _ => {}

@@ -128,7 +128,7 @@ impl<I: Iterator<Item = u64>> Collector<'_, I> {
         self.report_forecast(self.summary.seeds + self.thread_count.saturating_sub(1));
 
         // Report each seed whose turn has come.
-        self.held_back.insert(outcome.seed, outcome.failures);
+        self.held_back.insert(outcome.seed, outcome.broken);
         while let Some(&seed) = self.unreported_seeds.peek()
             && let Some(failures) = self.held_back.remove(&seed)
         {

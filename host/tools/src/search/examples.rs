@@ -41,7 +41,7 @@ pub fn to_explain(summary: &Summary, requested_seed: Option<u64>) -> Vec<(u64, &
     let mut examples = Vec::new();
     let mut requested_cause = None;
     if let Some(seed) = requested_seed
-        && let Some(failures) = summary.failures.get(&seed)
+        && let Some(failures) = summary.failed.get(&seed)
         && let Some(failure) = failures.iter().find(|failure| failure.breach.is_some())
         && let Some(breach) = &failure.breach
     {
@@ -107,7 +107,7 @@ fn earliest_harm(summary: &Summary, cause: &Cause) -> Option<Example> {
         return None;
     }
 
-    let runs_with_cause = summary.failures.iter().filter(|(_, failures)| failures[0].cause == cause.first.cause);
+    let runs_with_cause = summary.failed.iter().filter(|(_, failures)| failures[0].cause == cause.first.cause);
     let mut harms = Vec::new();
     for (&seed, failures) in runs_with_cause {
         for failure in failures {
@@ -125,7 +125,7 @@ fn earliest_harm(summary: &Summary, cause: &Cause) -> Option<Example> {
 #[must_use]
 pub fn to_shrink(summary: &Summary) -> Vec<(u64, &str)> {
     let mut first_seeds = BTreeMap::new();
-    for (&seed, failures) in &summary.failures {
+    for (&seed, failures) in &summary.failed {
         // Later violations of a run may follow from its first one.
         let failure = &failures[0];
         if !is_shrinkable(failure) {

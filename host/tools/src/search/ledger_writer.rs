@@ -25,13 +25,13 @@ use crate::error::{Error, wrong};
 use crate::files;
 use crate::hunt::Outcome;
 use crate::hunt::coverage::Covered;
+use crate::hunt::ledger::StoredFailure;
 use crate::hunt::ledger::{self, Before, Entry};
 use crate::hunt::tally::{StoredTally, Tally};
 use crate::masking::Secrets;
 use crate::scope::Topic;
 use raftbox_check::LibraryBug;
 use raftbox_event::trace::Digest;
-use raftbox_scenario::compat::released::failures::Broken;
 use raftbox_scenario::judgement::{CauseKey, Exit, Failure};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
@@ -88,7 +88,7 @@ impl StoredCause {
         Self { key: failure.cause.clone(), exit: failure.exit.clone(), library_bug: failure.library_bug }
     }
 
-    fn into_failure(self, Broken { property, event, what }: Broken) -> Failure {
+    fn into_failure(self, StoredFailure { property, event, what }: StoredFailure) -> Failure {
         Failure { property, event, what, cause: self.key, exit: self.exit, library_bug: self.library_bug, breach: None }
     }
 }
@@ -102,10 +102,10 @@ impl Line {
         let failures = if has_causes {
             line.causes.into_iter().zip(broken).map(|(cause, broken)| cause.into_failure(broken)).collect()
         } else {
-            compat::failures::load(&broken)
+            broken.into_iter().map(compat::ledgers::failure_from_text).collect()
         };
         let tally = line.counts.map(|counts| counts.load(seed)).unwrap_or_default();
-        Outcome { seed, digest: Digest(0), events: line.events, failures, tally }
+        Outcome { seed, digest: Digest(0), events: line.events, broken: failures, tally }
     }
 
     /// Whether one of the files in this line has another content today.
@@ -292,7 +292,7 @@ impl LedgerWriter {
             tally.to_mut().recorded.remove(Topic::TestName, name);
         }
 
-        let failures = Vec::from_iter(outcome.failures.iter().map(|failure| masked_failure(failure, &self.secrets)));
+        let failures = Vec::from_iter(outcome.broken.iter().map(|failure| masked_failure(failure, &self.secrets)));
         if !self.secrets.is_empty() {
             tally.to_mut().recorded.mask_quotes(|text| self.secrets.masked_text(text));
         }
@@ -303,7 +303,7 @@ impl LedgerWriter {
             run: self.run_name.clone(),
             seed: outcome.seed,
             digest: outcome.digest.to_string(),
-            broken: compat::failures::store(&failures),
+            broken: failures.iter().map(StoredFailure::from).collect(),
         };
         self.append(&Line {
             entry,

@@ -343,7 +343,7 @@ impl Merged<'_> {
         for line_text in self.lines.values() {
             let outcome = Line::parse_outcome(line_text);
             summary.add_outcome(&outcome);
-            report_failures(observer, &mut summary, outcome.seed, &outcome.failures);
+            report_failures(observer, &mut summary, outcome.seed, &outcome.broken);
         }
         summary.tally.coverage = self.coverage.clone();
 

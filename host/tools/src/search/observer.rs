@@ -18,6 +18,13 @@ pub trait Observer {
     }
 }
 
+/// A closure gets each failing seed.
+impl<F: FnMut(u64, &[Failure])> Observer for F {
+    fn fail(&mut self, seed: u64, failures: &[Failure], _: bool) {
+        self(seed, failures);
+    }
+}
+
 /// Adds the causes of a seed's failures to the summary, and passes the failures to the observer.
 ///
 /// The caller keeps the seeds in order, so the first seed of a cause does not depend on the timing of threads.

@@ -120,7 +120,7 @@ impl<'a> Searchable<'a> {
 
             let mut outcome = outcome?;
             if let (Some(outcome), Some(goal)) = (&mut outcome, kept_goal) {
-                outcome.tally.recorded.add_situation(goal, outcome.failures.iter().any(Failure::is_violation));
+                outcome.tally.recorded.add_situation(goal, outcome.broken.iter().any(Failure::is_violation));
             }
             Ok(outcome)
         }))

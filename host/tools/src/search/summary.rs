@@ -11,14 +11,12 @@
 
 use super::subject::About;
 use super::variables::{self, SEED};
-use crate::compat;
 use crate::hunt::Outcome;
 use crate::hunt::causes::{Cause, Causes};
 use crate::hunt::tally::Tally;
 use crate::measure::Series;
 use crate::scope::{Absence, Item, Scope, Topic};
 use raftbox_event::sorted::SharedSort as _;
-use raftbox_scenario::compat::released::failures::Broken;
 use raftbox_scenario::judgement::{Acceptance, Failure};
 use serde::Serialize;
 use std::cmp::Reverse;
@@ -86,7 +84,7 @@ pub struct Summary {
     /// The number of seeds that should run. It is higher if the search stopped early.
     pub wanted: u64,
     /// The seeds that failed, each with its failures.
-    pub failed: BTreeMap<u64, Vec<Broken>>,
+    pub failed: BTreeMap<u64, Vec<Failure>>,
     /// The numbers of faults and other events in all seeds.
     pub tally: Tally,
     /// The description of the search.
@@ -99,8 +97,6 @@ pub struct Summary {
     pub wall: Duration,
     /// The reason why the search stopped early, if it did.
     pub stopped: Option<Stop>,
-    /// The same as `failed`, with all fields.
-    pub failures: BTreeMap<u64, Vec<Failure>>,
     /// The counts of the seeds that a ledger has as passed, and that did not run again.
     pub(super) skipped: Tally,
     pub(crate) causes: Causes,
@@ -129,24 +125,23 @@ impl Summary {
         self.seeds += 1;
         self.events += outcome.events;
         self.tally.merge(&outcome.tally);
-        self.record_failures(outcome.seed, &outcome.failures);
+        self.record_failures(outcome.seed, &outcome.broken);
     }
 
     /// Adds the outcome that a seed had before the search, if it has a violation and a signal has kept it from running
     /// again.
     pub fn keep_violation_of_interrupted_seed(&mut self, outcome: &Outcome) {
-        let is_missing = self.stopped == Some(Stop::Interrupted) && !self.failures.contains_key(&outcome.seed);
-        if is_missing && outcome.failures.iter().any(Failure::is_violation) {
+        let is_missing = self.stopped == Some(Stop::Interrupted) && !self.failed.contains_key(&outcome.seed);
+        if is_missing && outcome.broken.iter().any(Failure::is_violation) {
             self.add_outcome(outcome);
-            self.causes.insert(outcome.seed, &outcome.failures);
+            self.causes.insert(outcome.seed, &outcome.broken);
             self.stopped = self.stopped.filter(|_| self.seeds < self.wanted);
         }
     }
 
     fn record_failures(&mut self, seed: u64, failures: &[Failure]) {
         if !failures.is_empty() {
-            self.failed.insert(seed, compat::failures::store(failures));
-            self.failures.insert(seed, failures.to_vec());
+            self.failed.insert(seed, failures.to_vec());
         }
     }
 
@@ -165,7 +160,7 @@ impl Summary {
     /// Returns the number of seeds that have neither passed nor violated anything.
     #[must_use]
     pub fn undecided_seeds(&self) -> usize {
-        self.failures.values().filter(|failures| !failures.iter().any(Failure::is_violation)).count()
+        self.failed.values().filter(|failures| !failures.iter().any(Failure::is_violation)).count()
     }
 
     /// Returns the scope of all seeds, also of those that were skipped.
@@ -213,7 +208,7 @@ impl Summary {
     pub fn conclusion(&self) -> Conclusion {
         match self.about.build {
             Some(_) => Conclusion::FailedBuild,
-            None => Conclusion::of(self.failures.values().flatten(), &self.scope(), self.stopped),
+            None => Conclusion::of(self.failed.values().flatten(), &self.scope(), self.stopped),
         }
     }
 
@@ -225,7 +220,7 @@ impl Summary {
 
     /// Returns the lowest seed that has a violation, and not only an undecided property.
     pub(super) fn first_with_violation(&self) -> Option<u64> {
-        let (seed, _) = self.failures.iter().find(|(_, failures)| failures.iter().any(Failure::is_violation))?;
+        let (seed, _) = self.failed.iter().find(|(_, failures)| failures.iter().any(Failure::is_violation))?;
         Some(*seed)
     }
 
@@ -234,16 +229,17 @@ impl Summary {
     pub fn causes_by_frequency(&self) -> Vec<&Cause> {
         // The user cannot fix a library's bug, and an undecided property is no violation. So they come last, however
         // common they are.
-        let mut causes = self.causes_by_run_length();
+        let mut causes = self.causes();
         causes.shared_sort_by_key(|cause| {
             (!cause.first.is_violation(), cause.first.library_bug.is_some(), Reverse(cause.seeds))
         });
         causes
     }
 
-    /// Returns the same causes, the one with the shortest run first. JSON has them in this order.
+    /// Returns the different causes of the failures. One bug usually fails many seeds. The cause with the shortest run
+    /// comes first, as in JSON.
     #[must_use]
-    pub fn causes_by_run_length(&self) -> Vec<&Cause> {
+    pub fn causes(&self) -> Vec<&Cause> {
         self.causes.shortest_first()
     }
 
@@ -286,7 +282,7 @@ impl Summary {
     fn write_cause(&self, f: &mut fmt::Formatter<'_>, cause: &Cause) -> fmt::Result {
         let seed = cause.seed;
         let is_consequence = |failure: &&Failure| cause.later.contains_key(failure.name()) && **failure != cause.first;
-        let consequences = self.failures[&seed].iter().filter(is_consequence);
+        let consequences = self.failed[&seed].iter().filter(is_consequence);
         for failure in std::iter::once(&cause.first).chain(consequences) {
             write!(f, "\n  seed {seed}: {}", self.about.tested.describe(failure))?;
         }
@@ -316,7 +312,7 @@ impl fmt::Display for Summary {
             write!(f, "\n  and {} more causes", causes.len() - LISTED_CAUSES_MAX)?;
         }
 
-        if let Some(acceptance) = Acceptance::of(self.failures.values().flatten()) {
+        if let Some(acceptance) = Acceptance::of(self.failed.values().flatten()) {
             write!(f, "\n{}\n{}", acceptance.advice, acceptance.tables.trim_end())?;
         }
         Ok(())

@@ -7,7 +7,7 @@ use raftbox_abi::client::{Operation, Request};
 use raftbox_abi::note::ReadMode;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
-use raftbox_event::{Event, Input};
+use raftbox_event::{Cause, Event};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::{Act, Ask, Question, Step, Target, When};
@@ -53,7 +53,7 @@ pub(super) fn requests<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Resul
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
 
     let mut record_request = |at: u64, event: &Event<'_>| {
-        if let Some(Input::Request { client, attempt: 0, to, body, .. }) = event.input()
+        if let Some(&Cause::Request { client, attempt: 0, to, ref body, .. }) = event.cause()
             && client != auditor
             && let Some(ask) = Request::decode(body).and_then(|request| ask(&request.operation))
         {

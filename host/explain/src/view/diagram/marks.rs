@@ -6,7 +6,7 @@
 use crate::marks::{RAFTBOX, Tone, is_action_of_raftbox, marking};
 use crate::view::{EventRef, Seen, View, lane};
 use raftbox_abi::note::Body;
-use raftbox_event::{Connection, Decision, Effect, Endpoint, Event, Input, Micros};
+use raftbox_event::{Cause, Connection, Decision, Effect, Endpoint, Event, Micros};
 
 /// A mark in a lane.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -66,26 +66,25 @@ fn priority(seen: &Seen<'_>, before: &View) -> Option<Priority> {
         return None;
     }
     Some(match seen.observed.event {
-        Event::Cause(cause) => match cause.input() {
-            Input::Decide { decision: Decision::Chance { .. }, .. } => Priority::Low,
-            Input::Operate { operation, .. } if !operation.is_change() => Priority::Low,
-            Input::Request { .. } | Input::ClientTimeout { .. } => Priority::Low,
-            Input::Synced { status: 0, .. }
-            | Input::Deliver { .. }
-            | Input::Lose { .. }
-            | Input::Wake { .. }
-            | Input::Link { .. }
-            | Input::Unknown { .. } => return None,
-            Input::Boot { .. }
-            | Input::Crash { .. }
-            | Input::Pause { .. }
-            | Input::Resume { .. }
-            | Input::Signal { .. }
-            | Input::Clock { .. }
-            | Input::Disk { .. }
-            | Input::Decide { .. }
-            | Input::Synced { .. }
-            | Input::Operate { .. } => Priority::High,
+        Event::Cause(cause) => match *cause {
+            Cause::Decide { decision: Decision::Chance { .. }, .. } => Priority::Low,
+            Cause::Operate { ref operation, .. } if !operation.is_change() => Priority::Low,
+            Cause::Request { .. } | Cause::ClientTimeout { .. } => Priority::Low,
+            Cause::Synced { status: 0, .. }
+            | Cause::Deliver { .. }
+            | Cause::Lose { .. }
+            | Cause::Wake { .. }
+            | Cause::Link { .. } => return None,
+            Cause::Boot { .. }
+            | Cause::Crash { .. }
+            | Cause::Pause { .. }
+            | Cause::Resume { .. }
+            | Cause::Signal { .. }
+            | Cause::Clock { .. }
+            | Cause::Disk { .. }
+            | Cause::Decide { .. }
+            | Cause::Synced { .. }
+            | Cause::Operate { .. } => Priority::High,
         },
         Event::Effect(Effect::Halted { .. } | Effect::Trapped { .. } | Effect::Exited { .. }) => Priority::High,
         Event::Effect(Effect::Connection { change, .. }) if *change != Connection::Made => Priority::High,

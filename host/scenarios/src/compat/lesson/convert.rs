@@ -8,7 +8,8 @@
 //!                                                               beat at 3 s: the answer
 //! ```
 
-use super::{Focus, Goal, LessonFile};
+use super::{Focus, LessonFile, Says};
+use crate::teaching::challenge::Goal;
 use crate::teaching::{About, Beat, Detail, FigureParts, Lesson, Level, Question, Task};
 
 impl From<LessonFile> for Lesson {
@@ -17,8 +18,7 @@ impl From<LessonFile> for Lesson {
         let LessonFile { lesson, scenario, source, .. } = file;
         let task = lesson.goal.map(|goal| convert_goal(goal, &scenario));
 
-        // Today's lessons have no `watch`, so append its texts to `why`. Skip those that only repeat a step, as the
-        // default `watch` does.
+        // Today's lessons have no `watch`, so append its texts to `why`. Skip those that only repeat a step.
         let mut why = lesson.why;
         for text in &lesson.watch {
             let repeats_step = lesson.step.iter().any(|step| text.ends_with(&step.text));
@@ -58,8 +58,7 @@ impl From<&Focus> for FigureParts {
 
 fn convert_goal(goal: Goal, scenario: &str) -> Task {
     let run = goal.scenario(scenario);
-    let by = goal.steps();
-    Task { run, from: 0, by, what: goal.what, violates: goal.violates, fact: goal.fact }
+    Task { run, from: 0, by: goal.by, what: goal.what, violates: goal.violates, fact: goal.fact }
 }
 
 fn convert_steps(LessonFile { lesson, scenario, scenes, .. }: &LessonFile) -> Vec<Beat> {
@@ -102,7 +101,7 @@ fn convert_steps(LessonFile { lesson, scenario, scenes, .. }: &LessonFile) -> Ve
         }
 
         // A step without a closing sentence says its whole text.
-        if let Some((sentence, fact)) = &scene.says {
+        if let Some(Says(sentence, fact)) = &step.says {
             beat.say.clone_from(sentence);
             beat.holds = vec![fact.clone()];
         } else {

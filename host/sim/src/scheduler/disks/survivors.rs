@@ -116,20 +116,6 @@ mod tests {
     }
 
     #[test]
-    fn the_api_of_earlier_releases_is_unchanged() {
-        let sync = Effect::Sync { node: 1, sync: 0, ticket: 0 };
-        let mut disk = crate::compat::unsynced::Unsynced::default();
-        [write(1024), sync, write(512), sync].iter().for_each(|effect| disk.observe(effect));
-        disk.answered();
-        assert_eq!(disk.clone().chosen(Survive::All).len(), 2, "all is in doubt");
-        disk.synced(true);
-        assert_eq!((disk.chosen(Survive::All), disk.provable()), (Vec::new(), Vec::new()));
-        disk.observe(&write(512));
-        disk.boots();
-        assert_eq!(disk.survivors(1, 1, 1, Ratio { times: 1, of: 1 }), []);
-    }
-
-    #[test]
     fn a_step_can_choose_the_survivors() {
         let chosen = |survive| {
             let mut disk = Unsynced::default();

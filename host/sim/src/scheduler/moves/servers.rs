@@ -7,7 +7,7 @@
 //! reports of a *tap*, which is the code that raftbox adds to a known Raft library.
 
 use raftbox_abi::note::Role;
-use raftbox_event::{Cause, Effect, Event, Input, Lever, NodeId, Operation, node_index};
+use raftbox_event::{Cause, Effect, Event, Lever, NodeId, Operation, node_index};
 use raftbox_observe::Observed;
 use raftbox_observe::facts::{self, Change, Levers, RaftFact};
 use raftbox_observe::members::NodeSet;
@@ -33,7 +33,7 @@ pub(crate) struct Machine {
 impl Machine {
     fn observe(&mut self, event: &Event<'_>) {
         match event {
-            Event::Cause(cause) => self.observe_input(cause.input()),
+            Event::Cause(cause) => self.observe_cause(cause),
             Event::Effect(Effect::SyncFile { .. } | Effect::Sync { .. }) => self.open_syncs += 1,
             Event::Effect(Effect::Note { kind: facts::NOTE, .. }) if self.id.is_none() => {
                 if let Some((_, RaftFact { node, change: Change::Start(start), .. })) = RaftFact::of(event) {
@@ -49,11 +49,11 @@ impl Machine {
         }
     }
 
-    fn observe_input(&mut self, input: Input<'_>) {
-        match input {
-            Input::Boot { .. } => *self = Self::default(),
-            Input::Synced { .. } => self.open_syncs = self.open_syncs.saturating_sub(1),
-            Input::Operate { operation: Operation::Pulls(lever, _), .. } => match lever {
+    fn observe_cause(&mut self, cause: &Cause) {
+        match *cause {
+            Cause::Boot { .. } => *self = Self::default(),
+            Cause::Synced { .. } => self.open_syncs = self.open_syncs.saturating_sub(1),
+            Cause::Operate { operation: Operation::Pulls(lever, _), .. } => match lever {
                 Lever::Stall(_) | Lever::Resume(_) => self.is_stalled = false,
                 Lever::Snapshot | Lever::Compact => self.has_snapshot = false,
                 Lever::Transfer(_) => {}

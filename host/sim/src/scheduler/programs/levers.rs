@@ -61,7 +61,7 @@ impl Levers {
             }
         }
 
-        timeline.apply(Operation::Pulls(lever, successor_id).on(node));
+        timeline.apply(Operation::Pulls(lever, successor_id.to_owned()).on(node));
         Ok(())
     }
 
@@ -69,7 +69,7 @@ impl Levers {
     pub(super) fn end_stalls(&mut self, servers: &Servers, timeline: &mut Timeline) {
         for (node, work) in self.stalls.drain(..) {
             if servers.node(node).state.is_up() {
-                timeline.apply(Operation::Pulls(Lever::Resume(work), "").on(node));
+                timeline.apply(Operation::Pulls(Lever::Resume(work), String::new()).on(node));
             }
         }
     }

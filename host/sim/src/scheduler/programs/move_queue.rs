@@ -201,7 +201,7 @@ impl MoveQueue {
             return self.ignore(queued, "the servers report no fact `apply`", step_list);
         }
 
-        timeline.apply(Operation::Move(MoveStage::Begins, queued.what.name).on(leader));
+        timeline.apply(Operation::Move(MoveStage::Begins, queued.what.name.to_owned()).on(leader));
         let cast = Cast::new(servers, leader, NodeSet::only(chosen));
         let runner = Runner::new(queued.what.instructions(), cast, queued.variation);
         self.phase = Phase::Runs { queued, leader, runner: Box::new(runner) };
@@ -210,7 +210,7 @@ impl MoveQueue {
     /// Ends the move that runs, if there is one.
     fn end(&mut self, stage: MoveStage, timeline: &mut Timeline) {
         let Phase::Runs { queued, leader, runner } = std::mem::replace(&mut self.phase, Phase::Idle) else { return };
-        timeline.apply(Operation::Move(stage, queued.what.name).on(leader));
+        timeline.apply(Operation::Move(stage, queued.what.name.to_owned()).on(leader));
         self.repairs.extend(runner.into_repairs().map(|repair| (queued.step, repair)));
 
         if self.is_healed && timeline.now() >= self.deadline {

@@ -275,8 +275,8 @@ impl Operator {
 
     /// Goes on with the current job, or begins the next one, or checks the member lists. Returns whether it has acted.
     fn advance_jobs(&mut self, context: &mut Context<'_>) -> bool {
-        if let Some(current_stage) = self.stages.front().copied() {
-            let is_done = self.advance_stage(current_stage, context);
+        if let Some(current_stage) = self.stages.front().cloned() {
+            let is_done = self.advance_stage(&current_stage, context);
             if is_done {
                 self.end_stage();
             }

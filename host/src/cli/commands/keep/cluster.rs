@@ -117,7 +117,7 @@ pub(crate) fn check_file(keeping: &Keeping<'_>, path: &Path, seed: u64) -> Resul
 
 /// Runs a plan, and returns its violation of the property that has failed.
 fn violation_in(keeping: &Keeping<'_>, built: &Built, header: &Header) -> Result<Option<Breach>, Error> {
-    let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, header))?.failures;
+    let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, header))?.broken;
     let mut breaches = failures.into_iter().filter_map(|failure| failure.breach);
     Ok(breaches.find(|breach| breach.property == keeping.failure.property))
 }

@@ -25,7 +25,7 @@ pub(crate) fn failure_of(seed: u64, last: &LastFailure, environment: &Environmen
         FailureKind::Violation | FailureKind::Unexplained => {
             let (built, header) = build_cluster(&runs, environment, &mut io::sink())?
                 .ok_or_else(|| wrong(format!("--seed: raftbox cannot give `{}` another seed", last.runs)))?;
-            let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, &header))?.failures;
+            let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, &header))?.broken;
             let mut violations = failures.iter().filter(|failure| failure.breach.is_some());
             violations.find_map(|failure| LastFailure::of_cluster(failure, runs.clone()))
         }

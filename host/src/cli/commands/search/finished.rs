@@ -237,7 +237,7 @@ impl FinishedSearch<'_> {
         // The page of `--html` has the first failing seed, which need not be the shortest run of its cause. So that
         // seed can need one more account, which the report leaves out. A walk's page has the shrunk run.
         if let Some(seed) = summary.first()
-            && let Some(failures) = summary.failures.get(&seed)
+            && let Some(failures) = summary.failed.get(&seed)
             && request.paths.html.is_some()
             && (cause_count == 0 || self.failing_walk().is_none())
             && let Some(breach) = first_breach(failures)
@@ -277,7 +277,7 @@ impl FinishedSearch<'_> {
         let Self { request, built, summary, .. } = *self;
         let files_at_failure = |seed| {
             // Without the event of a failure, the seed runs to its end.
-            let failure_event = summary.failures.get(&seed).and_then(|failures| failures.first()?.event);
+            let failure_event = summary.failed.get(&seed).and_then(|failures| failures.first()?.event);
             Ok(built.nodes.written_files(&built.header(seed), failure_event.unwrap_or(u64::MAX))?)
         };
         saved_files::save(request.files_folder, summary.first(), &files_at_failure, request.is_text(), out)

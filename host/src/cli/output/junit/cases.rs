@@ -31,7 +31,7 @@ pub(crate) type FailuresBySeed<'a> = BTreeMap<u64, Vec<&'a Failure>>;
 /// Returns the case of one of the `summaries` as a whole.
 pub(crate) fn search_case(name: &str, summary: &Summary, summaries: &[Summary]) -> TestCase {
     let mut case = TestCase::new(name, search_status(summary, summaries));
-    let mut lines = vec![format!("{} seeds ran, and {} failed", summary.seeds, summary.failures.len())];
+    let mut lines = vec![format!("{} seeds ran, and {} failed", summary.seeds, summary.failed.len())];
     lines.extend(summary.scope().lines());
     case.set_system_out(lines.join("\n"));
     case
@@ -84,7 +84,7 @@ fn search_status(summary: &Summary, summaries: &[Summary]) -> TestCaseStatus {
         (Conclusion::FailedBuild, _) => Some("the build failed".into()),
         // Seeds that never ran have not passed.
         (_, Some(Stop::Interrupted | Stop::Incomplete | Stop::Error | Stop::Unread)) => describe_early_stop(summary),
-        (Conclusion::NoResult, _) if summary.failures.is_empty() => {
+        (Conclusion::NoResult, _) if summary.failed.is_empty() => {
             let blocking_gaps = summary.scope().gaps().into_iter().filter(|gap| gap.prevents_pass);
             Some(Vec::from_iter(blocking_gaps.map(|gap| gap.to_string())).join("\n"))
         }
@@ -103,7 +103,7 @@ fn search_status(summary: &Summary, summaries: &[Summary]) -> TestCaseStatus {
 /// Groups the failures by their test, or by their property if they belong to no test.
 pub(crate) fn group_failures(summary: &Summary) -> BTreeMap<FailedCase<'_>, FailuresBySeed<'_>> {
     let mut cases: BTreeMap<_, FailuresBySeed<'_>> = BTreeMap::new();
-    for (&seed, failures) in &summary.failures {
+    for (&seed, failures) in &summary.failed {
         for failure in failures {
             let test = failure.exit.as_ref().and_then(|exit| exit.test.as_ref());
             let case = FailedCase { name: test.unwrap_or(&failure.property), is_violated: failure.event.is_some() };

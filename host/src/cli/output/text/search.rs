@@ -130,7 +130,7 @@ pub(crate) fn print_walks(
         return Ok(());
     };
 
-    let is_cause_of_walk = |cause: &&Cause| cause.first.cause == summary.failures[&seed][0].cause;
+    let is_cause_of_walk = |cause: &&Cause| cause.first.cause == summary.failed[&seed][0].cause;
     let (own, others): (Vec<&Cause>, Vec<&Cause>) = all_causes.into_iter().partition(is_cause_of_walk);
     for cause in own {
         // The steps end with the message of the shrunk run, so the heading needs none.
@@ -159,15 +159,15 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
     let is_kept = scope.total(Topic::Situation).is_some();
     let mut screen = printer.screen();
 
-    if summary.failures.is_empty() && is_kept {
+    if summary.failed.is_empty() && is_kept {
         if let Some(line) = scope.situation_line() {
             screen.add(screen.marked('·', FAINT, &format!("{line}, and none failed")));
         }
-    } else if summary.failures.is_empty() {
+    } else if summary.failed.is_empty() {
         add_statistics_of_pass(&mut screen, printer, summary, &scope);
     } else {
         screen.add("\n".into());
-        add_acceptance(&mut screen, summary.failures.values().flatten());
+        add_acceptance(&mut screen, summary.failed.values().flatten());
     }
 
     add_mended_seeds(&mut screen, summary);
@@ -204,7 +204,7 @@ pub(crate) fn print_full_result(
     screen.add(printer.verdict_line(summary, remark) + "\n");
     add_limits_of_search(&mut screen, summary);
     add_shortest_runs(&mut screen, printer, summary);
-    add_acceptance(&mut screen, summary.failures.values().flatten());
+    add_acceptance(&mut screen, summary.failed.values().flatten());
     if let Some(coverage) = summary.tally.coverage.summary() {
         screen.add(format!("  {FAINT}{coverage}{FAINT:#}\n"));
     }
@@ -257,7 +257,7 @@ pub(crate) fn print_limits(printer: &SearchPrinter<'_>, summary: &Summary, out: 
 
 /// Adds the parts that the search has excused or has not tested.
 fn add_limits_of_search(screen: &mut Screen, summary: &Summary) {
-    add_limits(screen, &summary.scope(), summary.failures.is_empty(), &|gap| is_relevant_gap(gap, summary));
+    add_limits(screen, &summary.scope(), summary.failed.is_empty(), &|gap| is_relevant_gap(gap, summary));
     if let Some(hint) = hint_if_no_notes(summary) {
         screen.add(screen.marked('·', DOUBT, &hint));
     }
@@ -308,5 +308,5 @@ fn describe_evidence(scope: &Scope) -> Option<String> {
 
 fn single_seed_note(summary: &Summary) -> Option<String> {
     let seeds = &summary.about.seeds;
-    if summary.failures.is_empty() && seeds.end - seeds.start == 1 { only_seed_note(seeds.start) } else { None }
+    if summary.failed.is_empty() && seeds.end - seeds.start == 1 { only_seed_note(seeds.start) } else { None }
 }

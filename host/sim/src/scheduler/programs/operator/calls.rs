@@ -102,7 +102,7 @@ impl Operator {
         } else {
             split_arguments(request).iter().map(|word| fill_placeholders(word, number, peer)).collect()
         };
-        context.timeline.apply(Operation::Runs(&arguments.join("\0")).on(machine));
+        context.timeline.apply(Operation::Runs(arguments.join("\0")).on(machine));
         context.boot(machine);
 
         self.call = Some(Call {
@@ -220,18 +220,19 @@ impl Operator {
                 self.end_stage();
             }
             Purpose::Change(change) => {
-                timeline.apply(Operation::Refuses(&short_reply).on(server));
+                timeline.apply(Operation::Refuses(short_reply.clone()).on(server));
                 if is_at_leader || has_timed_out {
                     self.consider_giving_up(change, timeline);
                 }
             }
 
             Purpose::List if has_succeeded => self.check_list(server, &reply, timeline),
-            Purpose::List => timeline.apply(Operation::Refuses(&short_reply).on(server)),
+            Purpose::List => timeline.apply(Operation::Refuses(short_reply.clone()).on(server)),
 
             Purpose::RawRequest(request) => {
                 let text = format!("{}: {short_reply}", excerpt(&request.text, EXCERPT_MAX));
-                timeline.apply(Operation::Answers(has_succeeded, text.trim_end_matches([':', ' '])).on(server));
+                timeline
+                    .apply(Operation::Answers(has_succeeded, text.trim_end_matches([':', ' ']).to_owned()).on(server));
                 if !has_succeeded && request.server.is_none() && !self.is_healed {
                     self.raw_requests
                         .push_front(RawRequest { refused_by: request.refused_by | NodeSet::only(server), ..request });

@@ -13,7 +13,7 @@ use raftbox_observe::members::NodeSet;
 use raftbox_observe::roster::Server;
 
 /// A part of a job. It concerns the machine of that job.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Stage {
     /// Ask for a change until a server confirms it.
     Change(Change),
@@ -33,7 +33,7 @@ pub(super) enum Stage {
     Wipe,
     Start,
     /// Add this operation to the events of the run.
-    Record(Operation<'static>),
+    Record(Operation),
 }
 
 /// The other servers for which a stage waits.
@@ -62,8 +62,8 @@ impl Operator {
     }
 
     /// Begins a stage or goes on with it, and returns whether it is done.
-    pub(super) fn advance_stage(&mut self, current_stage: Stage, context: &mut Context<'_>) -> bool {
-        if let Stage::Change(change) = current_stage
+    pub(super) fn advance_stage(&mut self, current_stage: &Stage, context: &mut Context<'_>) -> bool {
+        if let Stage::Change(change) = *current_stage
             && self.stage_state.is_none()
         {
             return self.begin_change(change, context);
@@ -103,11 +103,11 @@ impl Operator {
         false
     }
 
-    fn continue_stage(&mut self, current_stage: Stage, state: &mut StageState, context: &mut Context<'_>) -> bool {
+    fn continue_stage(&mut self, current_stage: &Stage, state: &mut StageState, context: &mut Context<'_>) -> bool {
         let node = self.job_node;
         let now = context.timeline.now();
         let is_off = self.roster.server(node).is_off;
-        match current_stage {
+        match *current_stage {
             // A reply or a printed line ends these stages.
             Stage::Change(change) => {
                 self.request_change(change, context);
@@ -140,7 +140,7 @@ impl Operator {
                 }
                 context.boot(node);
             }
-            Stage::Record(operation) => context.timeline.apply(operation.on(node)),
+            Stage::Record(ref operation) => context.timeline.apply(operation.clone().on(node)),
         }
         true
     }
