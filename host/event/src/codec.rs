@@ -157,7 +157,7 @@ impl Encoder {
                 self.row(tag::TERMINATE, |row| row.numbers([later, u64::from(*node)]));
             }
             Cause::Signal { node, signal: Signal::Kill } => {
-                self.request(later, NO_CLIENT, [KILL, NO_ATTEMPT], *node, &[])
+                self.request(later, NO_CLIENT, [KILL, NO_ATTEMPT], *node, &[]);
             }
             Cause::Operate { node, operation } => {
                 self.request(later, NO_CLIENT, [OPERATE, NO_ATTEMPT], *node, &operation.encode());

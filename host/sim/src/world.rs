@@ -619,7 +619,7 @@ impl<E: Engine<Turn>> World<E> {
             }
             // The operator of programs prepares its next command, or records a change of the servers.
             Cause::Operate { operation: Operation::Runs(ref args), .. } => {
-                args.clone_into(&mut self.turn().operator_args)
+                args.clone_into(&mut self.turn().operator_args);
             }
             Cause::Operate { node, ref operation } => {
                 let now = self.now;

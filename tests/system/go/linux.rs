@@ -240,7 +240,7 @@ fn tests_for_linux_run_if_they_compile() {
     assert!(code == 0 && text.contains("runs_test.go:19: runs 1\n"), "{text}");
 
     // Exit code 3 means that no test ran to its end: `TestSkips` skips, `Typo` matches none, and `TestQuits` exits
-    // early. `TestStartsShell` and `TestOnLinux` fail.
+    // early. `TestStartsShell` meets a limit of raftbox, and `TestOnLinux` fails.
     for (pattern, wanted) in [
         ("Another", 0),
         ("Another|Skips", 0),
@@ -248,15 +248,17 @@ fn tests_for_linux_run_if_they_compile() {
         ("Typo", 3),
         ("Only", 0),
         ("Quits", 3),
-        ("Quits|Shell", 1),
+        ("Quits|Shell", 3),
+        ("Quits|OnLinux", 1),
         ("OnLinux", 1),
     ] {
         let (text, code) = test(&format!("-vet=off -short -run {pattern} ./runs ./only"));
         let notes =
             ["skipped tests (1): TestSkips", "a limit of raftbox", "no test ran"].map(|note| text.contains(note));
+        let meets_limit = pattern.contains("Shell");
         assert_eq!(
             (code, notes),
-            (wanted, [pattern.contains("Skips"), pattern.contains("Shell"), wanted == 3]),
+            (wanted, [pattern.contains("Skips"), meets_limit, wanted == 3 && !meets_limit]),
             "{text}"
         );
     }

@@ -85,7 +85,6 @@ impl Programs {
     }
 
     /// The failures of programs, in order.
-    #[must_use]
     pub fn exit_failures(&self) -> &[Breach] {
         &self.exits.failures
     }

@@ -140,14 +140,16 @@ impl Elections {
                 participant.rung_timer_set_at = participant.alarm_set_at;
             }
             Cause::Clock { node, jump: 1.., .. } => self.last_clock_jump = Some((node, now)),
-            Cause::Deliver { message, ref alterations, .. } if alterations.is_empty() => {
-                if let MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), n } = message {
-                    self.turn_input = TurnInput::Message { from };
-                    if let Some(candidacy) = self.candidacy(to)
-                        && before(to).is_some_and(|candidate| candidate.state == State::Up)
-                    {
-                        candidacy.on_arrival(from, n);
-                    }
+            Cause::Deliver {
+                message: MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), n },
+                ref alterations,
+                ..
+            } if alterations.is_empty() => {
+                self.turn_input = TurnInput::Message { from };
+                if let Some(candidacy) = self.candidacy(to)
+                    && before(to).is_some_and(|candidate| candidate.state == State::Up)
+                {
+                    candidacy.on_arrival(from, n);
                 }
             }
             _ => {}

@@ -138,7 +138,7 @@ impl Bands {
 
             IncidentKind::Disk(DiskFault::Lies { lies: true }) => self.begin(Fault::Lies(node), moment),
             IncidentKind::Disk(DiskFault::Lies { lies: false }) => {
-                self.end(moment, |fault| *fault == Fault::Lies(node))
+                self.end(moment, |fault| *fault == Fault::Lies(node));
             }
             IncidentKind::Disk(DiskFault::Wiped) => self.wipes.push((moment.event, node)),
             IncidentKind::StallEnds { since, .. } => {

@@ -1,9 +1,9 @@
 //! Workshop links: a script and its run, as a text that fits after `workshop.html#`. `docs/project/formats.md` has the
 //! bytes.
 //!
-//! The run is a [share link](raftbox_tools::share_link) with its whole scenario, so it depends on no stage and no profile. The
-//! interpreter, which runs the script, is too large for a link. So the link has its hash, and each release keeps its
-//! interpreter.
+//! The run is a [share link](raftbox_tools::share_link) with its whole scenario, so it depends on no stage and no
+//! profile. The interpreter, which runs the script, is too large for a link. So the link has its hash, and each release
+//! keeps its interpreter.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;

@@ -97,7 +97,7 @@ fn add_marked_step(screen: &mut Screen, account: &[BriefRow], width: Option<usiz
             // The violation right above has the mark of the wrong step already.
             RowKind::MarkedStep => screen.add(screen.marked(' ', Style::new(), text)),
             RowKind::MarkedSource(with_callers) => {
-                screen.add_by_verbosity(source_line(with_callers), source_line(text))
+                screen.add_by_verbosity(source_line(with_callers), source_line(text));
             }
             RowKind::Duty => screen.add(screen.marked(' ', BOLD, &format!("{label}: {text}"))),
             RowKind::Code => screen.add_code(text, 2),
