@@ -1,4 +1,4 @@
-//! Judges the [facts](raftbox_observe::facts) of the Raft nodes inside programs.
+//! Judges the [facts] of the Raft nodes inside programs.
 //!
 //! A *fact* is a line with `@raft` in which a node reports one step, such as a vote or an appended entry. A server
 //! prints it, or a *tap*, which raftbox adds to a Raft library. The checkers of a cluster and the runner of tests

@@ -87,7 +87,7 @@ pub(super) fn apply(under: &Table, over: &mut Table) -> Result<(), UndescribedFa
 impl OwnFile<'_> {
     /// Returns the kinds that the file or its variant switches off, in either form.
     ///
-    /// This reads the text again, without any profile. So it can check the result of [`apply`].
+    /// This reads the text again, without any profile. So it can check the result of `apply`.
     #[must_use]
     pub fn switched_off(&self) -> Vec<FaultKind> {
         let file = reader::parse("", self.text).unwrap_or_default();

@@ -160,7 +160,7 @@ impl Pack for Sync {
 }
 
 /// A crash after the nth action is packed as that number. One after a named action, such as `"sync"`, is packed as
-/// [`NAMED`] and its text.
+/// `NAMED` and its text.
 impl Pack for CrashPoint {
     fn pack(&self, out: &mut Vec<u8>) {
         match self {

@@ -238,7 +238,7 @@ impl Tally {
         });
     }
 
-    /// Counts an event more quickly. The counts are complete only after [`finish`](Self::finish).
+    /// Counts an event more quickly. The counts are complete only after the end of the run.
     #[inline]
     pub fn observe_without_flush(&mut self, observed: &Observed<'_>) {
         self.counter.observe(observed);

@@ -44,7 +44,7 @@ pub fn is_own_csv(text: &str) -> bool {
     [Some(CSV_HEADER), CSV_HEADER.strip_suffix(CSV_NEWER_COLUMNS)].contains(&Some(header)) && lines.all(is_own_row)
 }
 
-/// Whether a text is the one line that [`json`] writes.
+/// Whether a text is the one line that [`json()`] writes.
 #[must_use]
 pub fn is_own_json(text: &str) -> bool {
     let has_one_field = serde_json::from_str::<Map<String, Value>>(text).is_ok_and(|fields| fields.len() == 1);
