@@ -11,8 +11,8 @@ use libfuzzer_sys::fuzz_target;
 use raftbox_fuzz::{gzip_uncompressed, read_texts, write_corpus, write_dictionary};
 use raftbox_scenario::gzip;
 use raftbox_scenario::step::encode::{Pack as _, Reader};
-use raftbox_tools::share_link::Written;
 use raftbox_teaching::workshop::WorkshopLink;
+use raftbox_tools::share_link::Written;
 use xxhash_rust::xxh3::xxh3_64;
 
 const CHECKSUM_BYTES: usize = 4;
