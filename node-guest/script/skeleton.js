@@ -1,1 +1,1 @@
-../../host/tools/workshop/skeleton.js
+../../host/teaching/workshop/skeleton.js
