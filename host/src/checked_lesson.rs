@@ -53,7 +53,7 @@ pub(crate) struct Run {
 
 impl Run {
     fn new(name: &str, mut scenario: Scenario, guests: Guests) -> Self {
-        // A simulation keeps its final state, the `facts`, only if its scenario has a table `[expect]`.
+        // A simulation keeps its final state, the `quantities`, only if its scenario has a table `[expect]`.
         scenario.expect.get_or_insert_default();
         let header = Header::by(Plan { scenario, seed: 1, interventions: Vec::new() }, guests.sha256());
         Self { name: name.into(), guests, header }
@@ -77,7 +77,7 @@ impl Run {
         let mut recording = Recording::of(&scenario);
         recording.follow(&simulation.record().trace, |message| decoder.describe(message));
         let breaches = objections(&recording, recording.events());
-        let end = simulation.facts().expect("it expects something").clone();
+        let end = simulation.quantities().expect("it expects something").clone();
         Ok(lesson::Run { scenario, recording, breaches, end })
     }
 
@@ -157,17 +157,17 @@ impl Checked {
             let mut simulation = Simulation::start(engine.clone(), &run.header_with_steps(steps), Keep::Nothing)?;
             simulation.run()?;
 
-            let facts = simulation.facts().expect("it expects something");
-            let value_hint = match &task.fact {
-                Some(fact) => format!("; at the end of `for`, the value is {}", fact.actual(facts)),
+            let quantities = simulation.quantities().expect("it expects something");
+            let value_hint = match &task.condition {
+                Some(condition) => format!("; at the end of `for`, the value is {}", condition.actual(quantities)),
                 None => String::new(),
             };
             let is_violated = |property: &str| {
                 let rulings = simulation.record().checkers.rulings();
                 rulings.iter().any(|ruling| ruling.property == property && ruling.is_violated())
             };
-            let has_fact = task.fact.as_ref().is_none_or(|fact| fact.ask(facts).1);
-            let reaches_goal = has_fact && task.violates.as_deref().is_none_or(is_violated);
+            let has_condition = task.condition.as_ref().is_none_or(|condition| condition.ask(quantities).1);
+            let reaches_goal = has_condition && task.violates.as_deref().is_none_or(is_violated);
             Ok(Attempt { reaches_goal, value_hint })
         };
 

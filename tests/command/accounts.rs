@@ -363,7 +363,7 @@ fn the_commonest_violation_comes_first() {
     let seeds = (0..).zip(failures.map(|(property, event)| vec![Failure::new(property, event, property.to_owned())]));
     let summary = Summary::from_failures(About::default(), 6, seeds);
     // Each cause is represented by the seed that fails earliest. `undecided` has no failing event, so it comes last.
-    assert_eq!(Vec::from_iter(summary.causes_by_frequency().iter().map(|cause| cause.seed)), [2, 0, 3]);
+    assert_eq!(Vec::from_iter(summary.groups_by_frequency().iter().map(|cause| cause.seed)), [2, 0, 3]);
 }
 
 #[test]

@@ -52,7 +52,7 @@ use raftbox_abi::{Note, chain, figure2, hash};
 use raftbox_check::duties::Duties;
 use raftbox_check::{Breach, BreachKind, Checkers, Expected, Observed, Ruling, Timing, Verdict};
 use raftbox_event::{Alteration, Cause, Decision, DiskFault, Effect, Endpoint, Event, MessageName};
-use raftbox_scenario::judgement::CauseKey;
+use raftbox_scenario::judgement::GroupKey;
 use raftbox_test_support::verdicts;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -74,7 +74,7 @@ fn a_verdict_is_a_word_or_an_object() {
 /// must group and explain the violation in the same way.
 fn assert_text_agrees(ruling: &Ruling) {
     let Some(breach) = ruling.breach() else { return };
-    let fields = |one: &Breach| (CauseKey::of(one), BTreeSet::from_iter(one.machines()), one.entry, one.term);
+    let fields = |one: &Breach| (GroupKey::of(one), BTreeSet::from_iter(one.machines()), one.entry, one.term);
     let read = Breach::from_ledger_text(ruling.property, breach.moment(), &breach.to_string());
     assert_eq!(fields(breach), fields(&read), "{breach}");
 }

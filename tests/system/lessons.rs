@@ -124,8 +124,8 @@ fn a_challenge_is_won_by_the_moves_that_it_names_and_not_by_itself() {
     let all: Vec<_> = CHALLENGES.iter().map(|(name, _)| ((*name).to_owned(), scenario(name))).collect();
     let guests = guests(&all);
     for (name, scenario) in &all {
-        let Challenge { moves, hint, goal, .. } = challenge(name);
-        assert!(goal.by.len() <= moves && !hint.is_empty(), "{name}");
+        let Challenge { actions, hint, goal, .. } = challenge(name);
+        assert!(goal.by.len() <= actions && !hint.is_empty(), "{name}");
         let broken = goal.violates.as_deref().expect("a challenge is to break a promise");
         let ready = Ready::new(scenario, &guests);
         let breaks = |by: &[Step]| {

@@ -170,7 +170,8 @@ thread_local! {
     static PAGE: std::cell::Cell<Option<Page>> = const { std::cell::Cell::new(None) };
 }
 
-/// Whether the user has changed a run of `scenario` so that it violates a property, or so that a fact holds at its end.
+/// Whether the user has changed a run of `scenario` so that it violates a property, or so that a condition holds at its
+/// end.
 pub(crate) fn meets_challenge(scenario: &str, violates: Option<&str>, fact: Option<&str>) -> bool {
     session::with(|session| session.meets_challenge(scenario, violates, fact)).unwrap_or(false)
 }

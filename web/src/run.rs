@@ -36,7 +36,8 @@ pub fn mount() {
     crate::page::mount();
 }
 
-/// Whether the user has changed a run of `scenario` so that it violates a property, or so that a fact holds at its end.
+/// Whether the user has changed a run of `scenario` so that it violates a property, or so that a condition holds at its
+/// end.
 #[wasm_bindgen]
 #[must_use]
 #[allow(clippy::needless_pass_by_value, reason = "JavaScript passes optional strings by value")]

@@ -1,7 +1,7 @@
-//! The expectations of a scenario for its run: the violated properties, and facts at the end of the fault window.
+//! The expectations of a scenario for its run: the violated properties, and conditions at the end of the fault window.
 //!
 //! A scenario that teaches something states the result in `[expect]`, and in steps that `expect` a
-//! [fact](crate::fact). A different result is reported like a failed test, so scenarios stay correct.
+//! [condition](crate::condition). A different result is reported like a failed test, so scenarios stay correct.
 //!
 //! ```toml
 //! [expect]
@@ -9,10 +9,10 @@
 //! facts = ["winner of term 5 = S5", "commit of S1 = 4"]
 //! ```
 //!
-//! Facts are checked at the end of the fault window, before raftbox heals the cluster. Only live runs check them: a
-//! replay performs no steps.
+//! Conditions are checked at the end of the fault window, before raftbox heals the cluster. Only live runs check them:
+//! a replay performs no steps.
 
-use crate::fact::{Fact, Facts, Quantity};
+use crate::condition::{Condition, Quantities, Quantity};
 use crate::mistake::describe_unknown;
 use raftbox_check::{Checkers, Ruling, is_only_shown, is_step_rule, step_rules};
 use raftbox_event::sorted::SharedSort as _;
@@ -29,7 +29,8 @@ pub struct Expect {
     pub violates: Vec<String>,
     /// Conditions that must be true at the end of `for`, before raftbox repairs the faults, such as
     /// `["commit of S1 = 4"]`.
-    pub facts: Vec<Fact>,
+    #[serde(rename = "facts")]
+    pub conditions: Vec<Condition>,
     /// Whether `facts` assumes that a new leader appends an empty entry. If a guest does the opposite, the unmet
     /// conditions are not applicable. Only guests have this key.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -39,7 +40,8 @@ pub struct Expect {
 /// An expectation, and the result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expectation {
-    /// The expected fact, as text. For facts that do not apply to these nodes, it begins with "not applicable".
+    /// The expected condition, as text. For conditions that do not apply to these nodes, it begins with "not
+    /// applicable".
     pub what: String,
     /// The actual value; `None` if it is as expected.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -59,28 +61,28 @@ impl Expectation {
 pub struct Expectations {
     /// The expectations that apply to the nodes of the run, each with its result.
     pub results: Vec<Expectation>,
-    /// The unmet facts that do not apply, because the nodes lack something that the scenario needs.
+    /// The unmet conditions that do not apply, because the nodes lack something that the scenario needs.
     pub not_applicable: Option<NotApplicable>,
 }
 
 impl Expectations {
-    /// Returns the results, and then the remark about facts that do not apply. The JSON of a run has this list.
+    /// Returns the results, and then the remark about conditions that do not apply. The JSON of a run has this list.
     #[must_use]
     pub fn listed(&self) -> Vec<Expectation> {
-        let remark = self.not_applicable.as_ref().map(|facts| Expectation { what: facts.remark(), is: None });
+        let remark = self.not_applicable.as_ref().map(|conditions| Expectation { what: conditions.remark(), is: None });
         self.results.iter().cloned().chain(remark).collect()
     }
 }
 
-/// Expected facts that are unmet because the nodes lack something, for example a report of their commit index. They are
-/// neither a failure nor a success.
+/// Expected conditions that are unmet because the nodes lack something, for example a report of their commit index.
+/// They are neither a failure nor a success.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotApplicable {
-    /// The feature that the nodes lack, followed by the facts.
+    /// The feature that the nodes lack, followed by the conditions.
     pub reason: String,
 }
 
-/// The start of the remark about such facts.
+/// The start of the remark about such conditions.
 const NOT_APPLICABLE: &str = "not applicable: ";
 
 impl NotApplicable {
@@ -108,8 +110,8 @@ fn list_or_none(names: &[&str]) -> String {
 impl Expect {
     /// Checks that the expectations name only nodes, clients and properties that exist.
     pub(crate) fn check(&self, nodes: NodeId, clients: ClientId) -> Result<(), String> {
-        for fact in &self.facts {
-            fact.check(nodes, clients).map_err(|what| format!("{fact}: {what}"))?;
+        for condition in &self.conditions {
+            condition.check(nodes, clients).map_err(|what| format!("{condition}: {what}"))?;
         }
 
         // The error message lists the properties of states first, and then the rules for single steps.
@@ -128,23 +130,23 @@ impl Expect {
     /// Compares a completed run with the expectations.
     ///
     /// `step_results` has the expectations of the run's steps, and `awaited` the quantities that steps have waited for.
-    /// `facts` has the values of all quantities, and `rulings` the result of each property.
+    /// `quantities` has their values, and `rulings` the result of each property.
     #[must_use]
     pub fn judge(
         &self,
         step_results: &[Expectation],
         awaited: &[Quantity],
-        facts: &Facts,
+        quantities: &Quantities,
         rulings: &[Ruling],
     ) -> Expectations {
         let mut step_results = step_results.to_vec();
-        let mut fact_results = self.judge_facts(facts);
+        let mut condition_results = self.judge_conditions(quantities);
 
-        // An unmet fact is no failure if the nodes lack what the scenario needs.
+        // An unmet condition is no failure if the nodes lack what the scenario needs.
         let mut not_applicable = None;
-        if let Some(why) = self.why_not_applicable(facts, awaited) {
+        if let Some(why) = self.why_not_applicable(quantities, awaited) {
             let mut unmet = Vec::new();
-            for results in [&mut step_results, &mut fact_results] {
+            for results in [&mut step_results, &mut condition_results] {
                 unmet.extend(results.extract_if(.., |result| !result.is_met()).map(|result| result.to_string()));
             }
             if !unmet.is_empty() {
@@ -152,24 +154,24 @@ impl Expect {
             }
         }
 
-        let results = [step_results, vec![self.judge_properties(rulings)], fact_results].concat();
+        let results = [step_results, vec![self.judge_properties(rulings)], condition_results].concat();
         Expectations { results, not_applicable }
     }
 
-    /// Returns the reason why the facts do not apply to these nodes, if there is one. For example, the nodes may never
-    /// write the *note*, a report of their state, from which a quantity is read.
-    fn why_not_applicable(&self, facts: &Facts, awaited: &[Quantity]) -> Option<String> {
-        let quantities = || awaited.iter().copied().chain(self.facts.iter().flat_map(Fact::quantities));
-        if let Some(source) = quantities().find_map(|quantity| facts.missing_source(quantity)) {
+    /// Returns the reason why the conditions do not apply to these nodes, if there is one. For example, the nodes may
+    /// never write the *note*, a report of their state, from which a quantity is read.
+    fn why_not_applicable(&self, quantities: &Quantities, awaited: &[Quantity]) -> Option<String> {
+        let asked = || awaited.iter().copied().chain(self.conditions.iter().flat_map(Condition::quantities));
+        if let Some(source) = asked().find_map(|quantity| quantities.missing_source(quantity)) {
             return Some(format!("this needs {source}"));
         }
 
-        let missing_note = quantities().find_map(|quantity| facts.missing_note(quantity));
-        if self.no_op == Some(false) && facts.has_no_op_entries() {
+        let missing_note = asked().find_map(|quantity| quantities.missing_note(quantity));
+        if self.no_op == Some(false) && quantities.has_no_op_entries() {
             Some("this scenario needs leaders that append no entry of their own (setting `no_op = false`)".into())
         } else if let Some(note) = missing_note {
             Some(format!("this needs the note `{note}`, which these nodes do not write"))
-        } else if self.no_op == Some(true) && !facts.has_no_op_entries() {
+        } else if self.no_op == Some(true) && !quantities.has_no_op_entries() {
             Some("this scenario needs leaders that append an empty entry (setting `no_op = true`)".into())
         } else {
             None
@@ -192,13 +194,13 @@ impl Expect {
         Expectation { what: format!("violated properties = {}", list_or_none(&expected)), is: actual }
     }
 
-    /// Returns one expectation for each expected fact.
-    pub(crate) fn judge_facts(&self, facts: &Facts) -> Vec<Expectation> {
+    /// Returns one expectation for each expected condition.
+    pub(crate) fn judge_conditions(&self, quantities: &Quantities) -> Vec<Expectation> {
         let mut results = Vec::new();
-        for fact in &self.facts {
-            let (_, is_true) = fact.ask(facts);
-            let actual = if is_true { None } else { Some(fact.actual(facts)) };
-            results.push(Expectation { what: fact.to_string(), is: actual });
+        for condition in &self.conditions {
+            let (_, is_true) = condition.ask(quantities);
+            let actual = if is_true { None } else { Some(condition.actual(quantities)) };
+            results.push(Expectation { what: condition.to_string(), is: actual });
         }
         results
     }

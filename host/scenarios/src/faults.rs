@@ -29,7 +29,7 @@
 //! If Raft need not survive a kind, [`raftbox_check::assumptions`] names it too.
 
 use super::Pace;
-use super::fact::Fact;
+use super::condition::Condition;
 use super::mistake::{Checked, describe_unknown, wrong_key};
 use super::moves::{MOVES, Move};
 use raftbox_event::sorted::SharedSort as _;
@@ -99,7 +99,7 @@ macro_rules! faults {
             /// A condition for which the faults wait, such as `"a leader is known"`. `from` and `until` then count from
             /// the moment at which it becomes true. If that never happens, the run fails.
             #[serde(skip_serializing_if = "Option::is_none")]
-            pub once: Option<Fact>,
+            pub once: Option<Condition>,
             /// How long your servers take to elect a leader, such as `"400ms"`. The profile `chaos` scales all its
             /// times by this value. Write `"400ms from 2s"` if the first leader needs 2 s. Only servers have this key.
             /// Default: measured.

@@ -35,7 +35,7 @@ pub(crate) fn entries(part: &str) -> Vec<(String, String)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fact::Fact;
+    use crate::condition::Condition;
     use crate::{Scenario, variants};
 
     /// The TOML examples in the guide.
@@ -63,7 +63,7 @@ mod tests {
         assert!(conditions.len() >= 26, "{conditions:?}");
 
         for (start, _) in conditions {
-            let read = |rest: &str| format!("{start}{rest}").parse::<Fact>().is_ok();
+            let read = |rest: &str| format!("{start}{rest}").parse::<Condition>().is_ok();
             assert!(["", " = 3", " = S1", " = leader", " = voter", " = 1s"].into_iter().any(read), "{start}");
         }
     }

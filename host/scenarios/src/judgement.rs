@@ -12,15 +12,15 @@
 //! | unobserved: there was nothing to check | fine: a run with only reads loses no write | ignored |
 //!
 //! Each unmet [`Expectation`] is a failure too. One of them compares the violated properties with the expected ones,
-//! and the others are facts such as `commit of S1 = 3`.
+//! and the others are conditions such as `commit of S1 = 3`.
 //!
-//! A search over many seeds groups its failures by their [`CauseKey`], and saves them in a file, its *ledger*.
+//! A search over many seeds groups its failures by their [`GroupKey`], and saves them in a file, its *ledger*.
 
-mod cause;
+mod group;
 mod known;
 mod pasted;
 
-pub use cause::{CauseKey, shape};
+pub use group::{GroupKey, shape};
 pub use known::{Acceptance, Known};
 
 use crate::Scenario;
@@ -42,8 +42,8 @@ pub struct Failure {
     pub event: Option<u64>,
     /// The violation, or the reason why it is undecided. This text is only for people.
     pub what: String,
-    /// The key that failures with the same cause share.
-    pub cause: CauseKey,
+    /// The key that the failures of one group share.
+    pub group: GroupKey,
     /// The details, if the failure is that a program ended with an error.
     pub exit: Option<Exit>,
     /// The bug of a library that has certainly caused it.
@@ -81,11 +81,11 @@ impl Exit {
 }
 
 impl Failure {
-    /// Creates a failure that has no [`Breach`], such as an unmet expectation. Its text determines its cause.
+    /// Creates a failure that has no [`Breach`], such as an unmet expectation. Its text determines its group.
     #[must_use]
     pub fn new(property: &str, event: Option<u64>, what: String) -> Self {
-        let cause = CauseKey::of_message(property, &what);
-        Self { property: property.to_owned(), event, what, cause, exit: None, library_bug: None, breach: None }
+        let group = GroupKey::of_message(property, &what);
+        Self { property: property.to_owned(), event, what, group, exit: None, library_bug: None, breach: None }
     }
 
     /// Whether it is a violation. Any other failure is a property that could not be decided.
@@ -110,7 +110,7 @@ impl From<Breach> for Failure {
             property: breach.property.to_string(),
             event: Some(breach.event.get()),
             what: breach.to_string(),
-            cause: CauseKey::of(&breach),
+            group: GroupKey::of(&breach),
             exit: Exit::from_breach(&breach),
             library_bug: breach.library_bug(),
             breach: Some(breach),
@@ -140,8 +140,8 @@ pub const EXPECTATION: &str = "expectation";
 /// Returns the failures of a run: those of properties by their events, then undecided properties, then unmet
 /// expectations.
 ///
-/// `expectations` has the results of the scenario's expectations. It is `None` for a replay, which checks no facts. If
-/// it is empty, the expectations do not apply to this run, so no violation counts as expected.
+/// `expectations` has the results of the scenario's expectations. It is `None` for a replay, which checks no
+/// conditions. If it is empty, the expectations do not apply to this run, so no violation counts as expected.
 #[must_use]
 pub fn failures(
     scenario: &Scenario,

@@ -1,4 +1,4 @@
-//! The objects that steps and facts name in a file: nodes and clients, messages, syncs, and jumps of a clock.
+//! The objects that steps and conditions name in a file: nodes and clients, messages, syncs, and jumps of a clock.
 //!
 //! Each object has one text form, which reads back as the same object.
 

@@ -24,7 +24,7 @@ mod roles;
 mod verbs;
 
 use super::Scenario;
-use crate::fact::Fact;
+use crate::condition::Condition;
 use raftbox_event::units::Span;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -58,7 +58,7 @@ pub enum When {
     /// the run.
     Then(Span),
     /// `once = "commit of S1 >= 3"`: As soon as this condition is true, but not before the previous step in the file.
-    Once(Fact),
+    Once(Condition),
 }
 
 impl When {
@@ -75,7 +75,7 @@ impl fmt::Display for When {
             Self::At(at) => write!(f, "at {at}"),
             Self::After(events) => write!(f, "after {events} events"),
             Self::Then(span) => write!(f, "{span} later"),
-            Self::Once(fact) => write!(f, "once {fact}"),
+            Self::Once(condition) => write!(f, "once {condition}"),
         }
     }
 }
@@ -109,10 +109,10 @@ impl Step {
         Table::from(self.clone()).sentence()
     }
 
-    /// The facts that the step waits for, and expects.
-    pub fn facts(&self) -> impl Iterator<Item = &Fact> {
-        let awaited = if let When::Once(fact) = &self.when { Some(fact) } else { None };
-        let expected = if let Act::Expect(fact) = &self.act { Some(fact) } else { None };
+    /// The conditions that the step waits for, and expects.
+    pub fn conditions(&self) -> impl Iterator<Item = &Condition> {
+        let awaited = if let When::Once(condition) = &self.when { Some(condition) } else { None };
+        let expected = if let Act::Expect(condition) = &self.act { Some(condition) } else { None };
         awaited.into_iter().chain(expected)
     }
 
@@ -121,11 +121,11 @@ impl Step {
     /// # Errors
     /// If a node, client or key does not exist.
     pub fn check(&self, scenario: &Scenario) -> Result<(), String> {
-        for fact in self.facts() {
-            fact.check_kind(scenario.has_programs())?;
+        for condition in self.conditions() {
+            condition.check_kind(scenario.has_programs())?;
         }
-        if let When::Once(fact) = &self.when {
-            fact.check(scenario.nodes, scenario.client_count())?;
+        if let When::Once(condition) = &self.when {
+            condition.check(scenario.nodes, scenario.client_count())?;
         }
         self.act.check(scenario)?;
         // The web page starts no run of programs, so it needs no code for this check.

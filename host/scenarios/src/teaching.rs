@@ -1,7 +1,8 @@
 //! Lessons: each explains the run of a scenario to a student, as a list of beats.
 //!
-//! A *beat* is one sentence about one moment of the run, with a figure of the cluster. It finds its moment by *facts*,
-//! such as `commit of S1 >= 3`. So a lesson whose run has changed fails a check, instead of telling a wrong story.
+//! A *beat* is one sentence about one moment of the run, with a figure of the cluster. It finds its moment by
+//! *conditions*, such as `commit of S1 >= 3`. So a lesson whose run has changed fails a check, instead of telling a
+//! wrong story.
 //!
 //! ```toml
 //! [[beat]]
@@ -27,8 +28,8 @@ mod subject;
 pub use library::{LECTURE, LESSONS};
 pub use subject::{Decision, Detail, FigureParts};
 
+use crate::condition::Condition;
 use crate::expectation::Expect;
-use crate::fact::Fact;
 use crate::keyword::keywords;
 use crate::mistake::{Checked, WrongKey, find, wrong_key};
 use crate::step::Step;
@@ -134,12 +135,12 @@ pub struct Beat {
     pub restarts: bool,
     /// A time of the run.
     pub at: Option<Micros>,
-    /// Facts to wait for.
-    pub until: Vec<Fact>,
+    /// Conditions to wait for.
+    pub until: Vec<Condition>,
     /// A further span of time.
     pub then: Option<Micros>,
-    /// More facts that are true in its moment.
-    pub holds: Vec<Fact>,
+    /// More conditions that are true in its moment.
+    pub holds: Vec<Condition>,
     /// The parts of its figure.
     pub shows: FigureParts,
     /// Its question, if the sentence is one.
@@ -151,8 +152,8 @@ pub struct Beat {
 pub struct Question {
     /// The key of the options in the file.
     pub key: String,
-    /// Each option, with the fact that makes it correct.
-    pub options: Vec<(String, Fact)>,
+    /// Each option, with the condition that makes it correct.
+    pub options: Vec<(String, Condition)>,
     /// The index of the beat that shows the answer.
     pub answered_by: usize,
     /// Whether the end of the run decides, and not the moment of that beat.
@@ -170,8 +171,8 @@ pub struct Task {
     pub from: Micros,
     /// The property that must be violated.
     pub violates: Option<String>,
-    /// The fact that must be true at the end.
-    pub fact: Option<Fact>,
+    /// The condition that must be true at the end.
+    pub condition: Option<Condition>,
     /// A solution.
     pub by: Vec<Step>,
 }
@@ -197,12 +198,12 @@ impl Source {
 }
 
 impl Beat {
-    /// Returns its facts, each with its key in the file.
-    pub fn facts(&self) -> impl Iterator<Item = (String, &Fact)> {
+    /// Returns its conditions, each with its key in the file.
+    pub fn conditions(&self) -> impl Iterator<Item = (String, &Condition)> {
         let holds_key = if self.is_from_step() { "says" } else { "holds" };
-        let awaited = self.until.iter().map(|fact| ("until", fact));
-        let checked = self.holds.iter().map(move |fact| (holds_key, fact));
-        awaited.chain(checked).map(|(name, fact)| (format!("{}.{name}", self.key), fact))
+        let awaited = self.until.iter().map(|condition| ("until", condition));
+        let checked = self.holds.iter().map(move |condition| (holds_key, condition));
+        awaited.chain(checked).map(|(name, condition)| (format!("{}.{name}", self.key), condition))
     }
 
     /// Checks that its time, its servers and its clients exist in the scenario.
@@ -216,12 +217,12 @@ impl Beat {
             return wrong_key(format!("{}.shows", self.key), what);
         }
 
-        for (key, fact) in self.facts() {
-            check_fact(&key, fact, scenario)?;
+        for (key, condition) in self.conditions() {
+            check_condition(&key, condition, scenario)?;
         }
         if let Some(Question { key, options, .. }) = &self.question {
-            for (_, fact) in options {
-                check_fact(key, fact, scenario)?;
+            for (_, condition) in options {
+                check_condition(key, condition, scenario)?;
             }
         }
         Ok(())
@@ -233,15 +234,15 @@ impl Beat {
     }
 }
 
-/// Checks that the fact at a key names only nodes and clients of the scenario.
-fn check_fact(key: &str, fact: &Fact, scenario: &Scenario) -> Checked {
-    fact.check(scenario.nodes, scenario.clients.count).or_else(|what| wrong_key(key, what))
+/// Checks that the condition at a key names only nodes and clients of the scenario.
+fn check_condition(key: &str, condition: &Condition, scenario: &Scenario) -> Checked {
+    condition.check(scenario.nodes, scenario.clients.count).or_else(|what| wrong_key(key, what))
 }
 
 impl Task {
     fn check(&self, scenario: &Scenario) -> Checked {
-        if let Some(fact) = &self.fact {
-            check_fact("goal.fact", fact, scenario)?;
+        if let Some(condition) = &self.condition {
+            check_condition("goal.fact", condition, scenario)?;
         }
         let expect = Expect { violates: self.violates.iter().cloned().collect(), ..Expect::default() };
         expect.check(scenario.nodes, scenario.clients.count).or_else(|what| wrong_key("goal.violates", what))?;

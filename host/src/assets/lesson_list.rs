@@ -1,10 +1,11 @@
 //! Builds `lessons.json`, the web page's list of lessons and challenges. `web/static/lessons.js` has its types.
 //!
 //! A *lesson* explains Raft in steps, called *beats*, and can end with a task for the student. In a *challenge*, the
-//! student must make a node with a planted bug fail. Both have a *goal*: a property to violate, or a fact to reach.
+//! student must make a node with a planted bug fail. Both have a *goal*: a property to violate, or a condition to
+//! reach.
 
 use raftbox_scenario::Mistake;
-use raftbox_scenario::fact::Fact;
+use raftbox_scenario::condition::Condition;
 use raftbox_scenario::teaching::challenge::{CHALLENGES, Challenge};
 use raftbox_scenario::teaching::{LECTURE, Lesson};
 use serde_json::{Value, json};
@@ -31,8 +32,8 @@ pub(crate) fn lesson_entry(name: &str, lesson: &Lesson, name_in_page: impl Fn(&s
     // `sides` has one list of beats, or two: without a rule of Raft, and with it.
     let scenarios: BTreeSet<String> = lesson.sides.iter().flatten().map(|beat| name_in_page(&beat.run)).collect();
     let task = lesson.task.as_ref();
-    let goal =
-        task.map(|task| goal_entry(&task.what, &name_in_page(&task.run), task.violates.as_ref(), task.fact.as_ref()));
+    let goal = task
+        .map(|task| goal_entry(&task.what, &name_in_page(&task.run), task.violates.as_ref(), task.condition.as_ref()));
     let task_start_millis = task.map_or(0, |task| task.from / MICROS_PER_MILLI);
 
     let mut entry = json!({
@@ -58,14 +59,14 @@ fn challenge_entry(name: &str) -> Result<Value, Mistake> {
         "name": name,
         "title": challenge.title,
         "bug": challenge.bug,
-        "moves": challenge.moves,
+        "moves": challenge.actions,
         "hints": challenge.hint,
         "rule": challenge.rule,
         "section": challenge.section,
-        "goal": goal_entry(&goal.what, &challenge.scenario(), goal.violates.as_ref(), goal.fact.as_ref()),
+        "goal": goal_entry(&goal.what, &challenge.scenario(), goal.violates.as_ref(), goal.condition.as_ref()),
     }))
 }
 
-fn goal_entry(description: &str, scenario: &str, violates: Option<&String>, fact: Option<&Fact>) -> Value {
-    json!({ "what": description, "scenario": scenario, "violates": violates, "fact": fact.map(Fact::to_string) })
+fn goal_entry(description: &str, scenario: &str, violates: Option<&String>, condition: Option<&Condition>) -> Value {
+    json!({ "what": description, "scenario": scenario, "violates": violates, "fact": condition.map(Condition::to_string) })
 }

@@ -329,7 +329,7 @@ impl Recipe {
             || changes.profile.is_some()
             || changes.kept.is_some();
         if is_changed && let Some(expect) = scenario.expect.take() {
-            let count = expect.facts.len() + expect.violates.len();
+            let count = expect.conditions.len() + expect.violates.len();
             if count > 0 {
                 let item =
                     Item::counted(count as u64).because("[expect] holds only without flags that change the scenario");

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | of an exercise | the second item of `exercise` in `lessons/NAME.json` |
 //! | of a lesson's task | the run `lessons/NAME.run` |
-//! | of a challenge | its `hints` in `lessons.json`, since the last hint names the moves |
+//! | of a challenge | its `hints` in `lessons.json`, since the last hint names the actions |
 //!
 //! The questions inside a lesson keep their answers, because the lesson's next step reveals them anyway.
 

@@ -12,7 +12,7 @@
 use super::judge::{FailedTests, RunInstance, WHOLE_PROGRAM, describe_failed_exit};
 use raftbox_check::reasons;
 use raftbox_programs::{Ending, Outcome as Run, Settings};
-use raftbox_scenario::judgement::CauseKey;
+use raftbox_scenario::judgement::GroupKey;
 use raftbox_toolchain::go::harness::NO_TESTS;
 use std::path::Path;
 
@@ -121,8 +121,8 @@ pub(super) fn find_exiting_test(run: &Run, settings: &Settings, run_again: RunIn
     // Go names a starting test only with `-v`. Under old versions of the schedule, printing can change a run. So the
     // verbose run counts only if it ends in the same way.
     let verbose_run = run_quietly_with_flag("-test.v=true", settings, run_again)?;
-    let exit_cause = |run: &Run| describe_failed_exit(run).map(|description| CauseKey::of_message("", &description));
-    if exit_cause(&verbose_run) == exit_cause(run) { unfinished_test(&verbose_run) } else { None }
+    let exit_group = |run: &Run| describe_failed_exit(run).map(|description| GroupKey::of_message("", &description));
+    if exit_group(&verbose_run) == exit_group(run) { unfinished_test(&verbose_run) } else { None }
 }
 
 /// Returns `TestSum` if the last status line is one like `=== RUN   TestSum/empty`, and not the end of a test.

@@ -122,7 +122,7 @@ impl Runner {
         let mut has_failed = false;
         for seed in [trials.seed].into_iter().chain(trials.other_seeds.clone().filter(|seed| *seed != trials.seed)) {
             match self.run_trial(seed, &settings, trials)? {
-                Some(failure) if failure.cause == original.cause => return Ok(true),
+                Some(failure) if failure.group == original.group => return Ok(true),
                 Some(_) => has_failed = true,
                 None => has_passed = true,
             }

@@ -1,10 +1,10 @@
 //! Judges attempts at the challenges. raftbox's web page and its command line both call this code, so their verdicts
 //! agree.
 //!
-//! A *challenge* gives a student a scenario whose nodes have a bug, and a property to violate. A *move* is one action
-//! of the student, such as a crash. A *plan* has the inputs of a run: a scenario, a seed, and the moves as its
+//! A *challenge* gives a student a scenario whose nodes have a bug, and a property to violate. An *action* is one step
+//! of the student, such as a crash. A *plan* has the inputs of a run: a scenario, a seed, and the actions as its
 //! `interventions`. An *attempt* is a plan whose scenario has the name of a challenge's scenario. It solves the
-//! challenge if it has the challenge's setup, and violates the property within the allowed number of moves.
+//! challenge if it has the challenge's setup, and violates the property within the allowed number of actions.
 //!
 //! | file | content |
 //! |---|---|
@@ -34,10 +34,11 @@ const CHANGES_MAX: usize = 3;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Outcome {
-    /// The moves reach the goal.
+    /// The actions reach the goal.
     Solved,
     /// They reach the goal, but the challenge allows fewer.
-    TooManyMoves,
+    #[serde(rename = "too-many-moves")]
+    TooManyActions,
     /// They do not reach the goal, or there are none.
     NotSolved,
     /// The scenario or the seed is not that of the challenge.
@@ -51,8 +52,9 @@ pub struct Verdict {
     pub challenge: String,
     /// The result.
     pub result: Outcome,
-    /// The number of moves.
-    pub moves: usize,
+    /// The number of actions.
+    #[serde(rename = "moves")]
+    pub actions: usize,
     /// The result in words, such as "solved, in 2 moves".
     pub message: String,
 }
@@ -67,8 +69,8 @@ pub struct Task {
     scenario: String,
     /// The property to violate.
     violates: Option<String>,
-    /// The maximum number of moves in a solution.
-    moves: usize,
+    /// The maximum number of actions in a solution.
+    actions: usize,
 }
 
 impl Task {
@@ -77,7 +79,12 @@ impl Task {
         let task = |name: &str| {
             let challenge = Challenge::built_in(name).ok()?;
             let scenario = challenge.scenario();
-            Some(Self { name: name.to_owned(), scenario, violates: challenge.goal.violates, moves: challenge.moves })
+            Some(Self {
+                name: name.to_owned(),
+                scenario,
+                violates: challenge.goal.violates,
+                actions: challenge.actions,
+            })
         };
         CHALLENGES.iter().filter_map(|(name, _)| task(name)).find(|task| task.name == name || task.scenario == name)
     }
@@ -86,7 +93,7 @@ impl Task {
 /// A plan that belongs to a challenge.
 pub struct Attempt {
     task: Task,
-    moves: usize,
+    actions: usize,
     /// The keys in which the plan differs from the challenge, such as `node.election_min`.
     changes: Vec<String>,
     /// The time from which a violation no longer counts.
@@ -112,19 +119,19 @@ impl Attempt {
             changes.insert(0, "seed".into());
         }
 
-        // At the end of the scenario's duration, raftbox heals all faults, which would be a free move. So later
+        // At the end of the scenario's duration, raftbox heals all faults, which would be a free action. So later
         // violations do not count. Scenarios of earlier releases lasted only seconds, and their solutions may need that
         // healing. They have no deadline.
         let is_current =
             Scenario::built_in(&task.scenario, None).is_ok_and(|own| own.duration == plan.scenario.duration);
         let deadline = if is_current { plan.scenario.duration.0 } else { Micros::MAX };
-        Some(Self { task, moves: plan.interventions.len(), changes, deadline })
+        Some(Self { task, actions: plan.interventions.len(), changes, deadline })
     }
 
     /// Returns the start of the challenge that has this name, or whose scenario has it.
     #[must_use]
-    pub fn without_moves(name: &str) -> Option<Self> {
-        Some(Self { task: Task::built_in(name)?, moves: 0, changes: Vec::new(), deadline: Micros::MAX })
+    pub fn without_actions(name: &str) -> Option<Self> {
+        Some(Self { task: Task::built_in(name)?, actions: 0, changes: Vec::new(), deadline: Micros::MAX })
     }
 
     /// The name of its challenge.
@@ -136,7 +143,7 @@ impl Attempt {
     /// Whether the verdict depends on the run. A changed setup could run for any time, so callers should not start it.
     #[must_use]
     pub fn needs_run(&self) -> bool {
-        self.moves > 0 && self.changes.is_empty()
+        self.actions > 0 && self.changes.is_empty()
     }
 
     /// Returns the violation that the challenge asks for, if the rulings of the run have it.
@@ -150,26 +157,26 @@ impl Attempt {
     /// Judges the attempt. `rulings` has the result of each property in its run.
     #[must_use]
     pub fn verdict(&self, rulings: &[Ruling]) -> Verdict {
-        let moves = format_moves(self.moves);
-        let allowed = self.task.moves;
+        let actions = format_actions(self.actions);
+        let allowed = self.task.actions;
 
         let (result, message) = if !self.changes.is_empty() {
             let keys = format_changes(&self.changes);
             (Outcome::ChangedSetup, format!("does not count: the run changes the challenge's {keys}"))
-        } else if self.moves == 0 {
+        } else if self.actions == 0 {
             (Outcome::NotSolved, "not solved: the run has no moves".into())
         } else if self.goal_breach(rulings).is_none() {
-            (Outcome::NotSolved, format!("not solved: the goal is not reached after {moves}"))
-        } else if self.moves > allowed {
-            (Outcome::TooManyMoves, format!("not solved: the goal took {moves}, and the limit is {allowed}"))
+            (Outcome::NotSolved, format!("not solved: the goal is not reached after {actions}"))
+        } else if self.actions > allowed {
+            (Outcome::TooManyActions, format!("not solved: the goal took {actions}, and the limit is {allowed}"))
         } else {
-            (Outcome::Solved, format!("solved, in {moves}"))
+            (Outcome::Solved, format!("solved, in {actions}"))
         };
-        Verdict { challenge: self.task.name.clone(), result, moves: self.moves, message }
+        Verdict { challenge: self.task.name.clone(), result, actions: self.actions, message }
     }
 }
 
-fn format_moves(count: usize) -> String {
+fn format_actions(count: usize) -> String {
     if count == 1 { "1 move".into() } else { format!("{count} moves") }
 }
 

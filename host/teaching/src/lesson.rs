@@ -1,13 +1,13 @@
 //! Plays a lesson about Raft: finds each of its steps in a real run, checks its claims there, and draws its figure.
 //!
-//! A *beat* is one step of a lesson. It has a sentence, a [`Figure`] of the cluster, and *facts*: claims such as "S1 is
-//! the leader", which must be true while the reader sees it. So a lesson cannot say something that its run does not
-//! show. A beat finds its moment by three keys, in this order:
+//! A *beat* is one step of a lesson. It has a sentence, a [`Figure`] of the cluster, and *conditions*: claims such as
+//! "S1 is the leader", which must be true while the reader sees it. So a lesson cannot say something that its run does
+//! not show. A beat finds its moment by three keys, in this order:
 //!
 //! | key | moves the cursor |
 //! |---|---|
 //! | `at` | to this time |
-//! | `until` | on, until these facts are true |
+//! | `until` | on, until these conditions are true |
 //! | `then` | on by this duration |
 //!
 //! That moment is always the end of a *turn*, a node's whole reaction to one input.
@@ -20,7 +20,7 @@ use raftbox_event::units::Span;
 use raftbox_event::{Cause, Event, Micros};
 use raftbox_explain::view::Recording;
 use raftbox_observe::EventRef;
-use raftbox_scenario::fact::{Fact, Facts};
+use raftbox_scenario::condition::{Condition, Quantities};
 use raftbox_scenario::teaching::{Beat, Lesson, Question};
 use raftbox_scenario::{Mistake, Scenario};
 use serde::Serialize;
@@ -37,8 +37,8 @@ pub struct Run {
     pub recording: Recording,
     /// Its steps that break a rule.
     pub breaches: Vec<Breach>,
-    /// The facts at its end.
-    pub end: Facts,
+    /// The conditions at its end.
+    pub end: Quantities,
 }
 
 /// A beat with its figure.
@@ -163,20 +163,20 @@ struct BeatError {
     what: String,
 }
 
-/// A position in a run, with the facts there.
+/// A position in a run, with the conditions there.
 struct Cursor<'a> {
     run: &'a Run,
     events: Peekable<Box<dyn Iterator<Item = (EventRef, Event<'a>)> + 'a>>,
-    facts: Facts,
+    quantities: Quantities,
     /// The moment of the last beat.
     moment: Moment,
 }
 
 impl<'a> Cursor<'a> {
     fn new(run: &'a Run) -> Self {
-        let facts = Facts::new(run.scenario.nodes).counting_only_requested(run.scenario.has_no_own_entries());
+        let quantities = Quantities::new(run.scenario.nodes).counting_only_requested(run.scenario.has_no_own_entries());
         let events: Box<dyn Iterator<Item = _>> = Box::new(run.recording.iter(0));
-        Self { run, events: events.peekable(), facts, moment: Moment { before: 0, events: 0..0, at: 0 } }
+        Self { run, events: events.peekable(), quantities, moment: Moment { before: 0, events: 0..0, at: 0 } }
     }
 
     /// Passes the next turn, unless it begins after the time `limit`. Returns whether there was one.
@@ -186,10 +186,10 @@ impl<'a> Cursor<'a> {
         let has_passed = next.is_some();
 
         while let Some((moment, event)) = next {
-            self.run.recording.seen(moment, &event, |seen| self.facts.observe(&seen.observed));
+            self.run.recording.seen(moment, &event, |seen| self.quantities.observe(&seen.observed));
             // A claim can name the nodes `leader` and `crashed`. Use the elected leader, or else S1, and S1 as
             // `crashed`.
-            self.facts.decide(self.facts.elected().unwrap_or(1), 1);
+            self.quantities.decide(self.quantities.elected().unwrap_or(1), 1);
             self.moment.events.end = moment.event + 1;
             self.moment.at = moment.at;
 
@@ -207,8 +207,8 @@ impl<'a> Cursor<'a> {
         self.moment.at = until;
     }
 
-    fn are_true(&self, facts: &[Fact]) -> bool {
-        facts.iter().all(|fact| is_true(fact, &self.facts))
+    fn are_true(&self, conditions: &[Condition]) -> bool {
+        conditions.iter().all(|condition| is_true(condition, &self.quantities))
     }
 
     /// Goes to the moment of a beat.
@@ -232,7 +232,8 @@ impl<'a> Cursor<'a> {
         while !self.are_true(&beat.until) {
             if !self.pass_turn(end) {
                 let values =
-                    Vec::from_iter(beat.until.iter().map(|fact| describe_fact(fact, &self.facts))).join(", and ");
+                    Vec::from_iter(beat.until.iter().map(|condition| describe_condition(condition, &self.quantities)))
+                        .join(", and ");
                 self.moment.before = start.events.end;
                 self.moment.events.start = self.moment.events.end;
                 return error("until", format!("this is never true after {}; at the end, {values}", Span(start.at)));
@@ -257,12 +258,13 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
-    /// Checks the facts of a beat, and its marked entry.
+    /// Checks the conditions of a beat, and its marked entry.
     fn check(&self, beat: &Beat) -> Result<(), BeatError> {
         let at = Span(self.moment.at);
-        if let Some((key, fact)) = beat.facts().find(|(_, fact)| !is_true(fact, &self.facts)) {
-            let actual = fact.actual(&self.facts);
-            let what = format!("the run does not bear this out: at {at}, \"{fact}\" is false; the value is {actual}");
+        if let Some((key, condition)) = beat.conditions().find(|(_, condition)| !is_true(condition, &self.quantities)) {
+            let actual = condition.actual(&self.quantities);
+            let what =
+                format!("the run does not bear this out: at {at}, \"{condition}\" is false; the value is {actual}");
             return Err(BeatError { key, what });
         }
 
@@ -279,30 +281,31 @@ impl<'a> Cursor<'a> {
 
     /// Returns the index of the one correct option.
     fn answer(&self, Question { key, options, is_about_end, .. }: &Question) -> Result<usize, BeatError> {
-        let (facts, when) = if *is_about_end {
+        let (quantities, when) = if *is_about_end {
             (&self.run.end, "at the end of the scenario".into())
         } else {
-            (&self.facts, format!("at {}, where a beat answers", Span(self.moment.at)))
+            (&self.quantities, format!("at {}, where a beat answers", Span(self.moment.at)))
         };
 
-        let true_options = options.iter().enumerate().filter(|(_, (_, fact))| is_true(fact, facts));
+        let true_options = options.iter().enumerate().filter(|(_, (_, condition))| is_true(condition, quantities));
         if let [only] = Vec::from_iter(true_options.map(|(index, _)| index))[..] {
             return Ok(only);
         }
-        let values = Vec::from_iter(options.iter().map(|(_, fact)| describe_fact(fact, facts))).join(", and ");
+        let values = Vec::from_iter(options.iter().map(|(_, condition)| describe_condition(condition, quantities)))
+            .join(", and ");
         Err(BeatError { key: key.clone(), what: format!("exactly one option must be true {when}, but {values}") })
     }
 }
 
-fn is_true(fact: &Fact, facts: &Facts) -> bool {
-    let (_value, holds) = fact.ask(facts);
+fn is_true(condition: &Condition, quantities: &Quantities) -> bool {
+    let (_value, holds) = condition.ask(quantities);
     holds
 }
 
-fn describe_fact(fact: &Fact, facts: &Facts) -> String {
-    if is_true(fact, facts) {
-        format!("\"{fact}\" is true")
+fn describe_condition(condition: &Condition, quantities: &Quantities) -> String {
+    if is_true(condition, quantities) {
+        format!("\"{condition}\" is true")
     } else {
-        format!("\"{fact}\" is false (the value is {})", fact.actual(facts))
+        format!("\"{condition}\" is false (the value is {})", condition.actual(quantities))
     }
 }

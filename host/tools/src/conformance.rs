@@ -268,13 +268,13 @@ fn judge_finished_run<E: Engine<Turn>>(
     let expectations = simulation.judge_expectations();
     let last_event = record.trace.events().saturating_sub(1);
     let failures = failures(scenario, Some(&expectations.results), &record.rulings(), last_event);
-    let why_unjudged = expectations.not_applicable.map(|facts| facts.reason);
+    let why_unjudged = expectations.not_applicable.map(|conditions| conditions.reason);
 
     // The feature that a scenario is about is always needed. Others matter only if the run did not go as expected.
     let went_as_expected = failures.is_empty() && why_unjudged.is_none();
     let mut missing_feature = features.missing_main_feature(scenario);
     if missing_feature.is_none() && !went_as_expected {
-        missing_feature = features.missing_feature(scenario, simulation.facts(), &failures).or(why_unjudged);
+        missing_feature = features.missing_feature(scenario, simulation.quantities(), &failures).or(why_unjudged);
     }
 
     match (missing_feature, failures.first()) {

@@ -9,13 +9,13 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | [`causes`] | groups the failures that probably come from one bug |
+//! | [`groups`] | groups the failures that probably come from one bug |
 //! | `coverage` | the interruptions that the seeds of a test have covered |
 //! | [`ledger`] | saves the result of each seed, one per line |
 //! | [`tally`] | counts the events of a run |
 
-pub mod causes;
 pub mod coverage;
+pub mod groups;
 pub mod ledger;
 pub mod tally;
 

@@ -9,7 +9,7 @@ use super::Data;
 use raftbox_event::trace::Digest;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_sim::engine::Abort;
-use raftbox_tools::hunt::{causes, tally};
+use raftbox_tools::hunt::{groups, tally};
 use std::collections::BTreeMap;
 use std::fmt::{Debug, Display};
 use std::path::Path;
@@ -62,7 +62,7 @@ released! {
         impl Summary: Clone, Debug, Default, Display, Send, Sync {
             fn is_well(&self) -> bool;
             fn first(&self) -> Option<u64>;
-            fn causes(&self) -> Vec<&causes::Cause>;
+            fn causes(&self) -> Vec<&groups::FailureGroup>;
         }
         struct Test { .. }
         impl Test: Send, Sync {

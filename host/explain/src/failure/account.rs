@@ -15,7 +15,7 @@ use raftbox_check::duties::MissedDuty;
 use raftbox_check::{Breach, BreachKind, STATE_MACHINE_SAFETY, is_seen_by_clients};
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, abridged, printable};
 use raftbox_observe::source::Frame;
-use raftbox_scenario::judgement::{CauseKey, Failure};
+use raftbox_scenario::judgement::{Failure, GroupKey};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -350,7 +350,7 @@ impl FailureAccount {
     pub fn add_ext4_trial(&mut self, failures: &[Failure]) {
         // All exits of programs violate the same property, so compare their reasons instead.
         let is_same = |other: &Breach| match self.breach.kind {
-            BreachKind::Exit { .. } => CauseKey::of(other) == CauseKey::of(&self.breach),
+            BreachKind::Exit { .. } => GroupKey::of(other) == GroupKey::of(&self.breach),
             _ => other.property == self.breach.property,
         };
         let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());

@@ -1,8 +1,9 @@
 //! Lessons in the format of release 0.1.3. `convert` turns them into today's format, which `teaching` defines.
 //!
 //! Such a lesson is a list of *steps*, and each explains a part of the run of a scenario. Some steps first ask a
-//! question, which the run answers. Each option is a [fact](crate::fact), a condition such as `role of S1 = leader`,
-//! and exactly one of them is true. A *variant* is a named modification of the scenario, with a run of its own.
+//! question, which the run answers. Each option is a [condition](crate::condition), a condition such as `role of S1 =
+//! leader`, and exactly one of them is true. A *variant* is a named modification of the scenario, with a run of its
+//! own.
 
 mod convert;
 mod file;
@@ -11,7 +12,7 @@ mod focus;
 pub(crate) use file::LessonFile;
 use focus::Focus;
 
-use crate::fact::Fact;
+use crate::condition::Condition;
 use crate::full_name;
 use crate::teaching::challenge::Goal;
 use raftbox_event::units::Span;
@@ -71,13 +72,13 @@ struct Shown {
     asked: Option<Span>,
     /// The parts of the cluster that it shows.
     shows: Option<String>,
-    /// Its closing sentence, and the fact that must be true at its end.
+    /// Its closing sentence, and the condition that must be true at its end.
     says: Option<Says>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(expecting = "a sentence and its fact, such as [\"S1 leads.\", \"role of S1 = leader\"]")]
-struct Says(String, Fact);
+struct Says(String, Condition);
 
 /// A question about a run.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -87,8 +88,8 @@ struct Question {
     ask: String,
     /// The variant whose run answers it; by default the scenario itself.
     variant: Option<String>,
-    /// The options, each with the fact that makes it correct.
-    options: Vec<(String, Fact)>,
+    /// The options, each with the condition that makes it correct.
+    options: Vec<(String, Condition)>,
     /// The explanation after the run.
     told: String,
 }

@@ -22,8 +22,8 @@ pub struct Known {
     /// The name of the violated property.
     pub property: String,
     /// A part of the failure's message. Without it, every violation of the property is accepted.
-    #[serde(default)]
-    pub cause: String,
+    #[serde(default, rename = "cause")]
+    pub message: String,
     /// Why you accept the failure. Reports print this text.
     pub reason: String,
 }
@@ -32,20 +32,20 @@ impl Known {
     /// Returns the table that accepts a failure, if a library's bug has caused it. It accepts no other cause.
     fn for_library_bug(failure: &Failure) -> Option<Self> {
         let bug = failure.library_bug?;
-        Some(Self { property: failure.property.clone(), cause: bug.to_string(), reason: bug.reason().into() })
+        Some(Self { property: failure.property.clone(), message: bug.to_string(), reason: bug.reason().into() })
     }
 
     /// Returns its lines in a file.
     fn to_toml(&self) -> String {
-        let [property, cause, reason] =
-            [&self.property, &self.cause, &self.reason].map(|text| toml::Value::from(text.as_str()));
-        format!("[[known]]\nproperty = {property}\ncause = {cause}\nreason = {reason}\n")
+        let [property, message, reason] =
+            [&self.property, &self.message, &self.reason].map(|text| toml::Value::from(text.as_str()));
+        format!("[[known]]\nproperty = {property}\ncause = {message}\nreason = {reason}\n")
     }
 
     /// Whether a violation is this failure.
     #[must_use]
     pub fn is(&self, breach: &Breach) -> bool {
-        self.property == breach.property && pasted::matches(&self.cause, &self.property, &breach.to_string())
+        self.property == breach.property && pasted::matches(&self.message, &self.property, &breach.to_string())
     }
 
     /// Whether a ruling is one of these failures.
@@ -55,12 +55,12 @@ impl Known {
     }
 
     pub(crate) fn check(all: &[Self]) -> Checked {
-        for (index, Self { property, cause, reason }) in all.iter().enumerate() {
+        for (index, Self { property, message, reason }) in all.iter().enumerate() {
             let what = if raftbox_check::known(property).is_none() {
                 "is no property; docs/reference/properties.md lists them"
             } else if reason.trim().is_empty() {
                 "needs a reason"
-            } else if all[..index].iter().any(|other| (&other.property, &other.cause) == (property, cause)) {
+            } else if all[..index].iter().any(|other| (&other.property, &other.message) == (property, message)) {
                 "is listed twice"
             } else {
                 continue;
@@ -73,8 +73,8 @@ impl Known {
 
 impl fmt::Display for Known {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { property, cause, .. } = self;
-        if cause.is_empty() { f.write_str(property) } else { write!(f, "{property} with {cause:?}") }
+        let Self { property, message, .. } = self;
+        if message.is_empty() { f.write_str(property) } else { write!(f, "{property} with {message:?}") }
     }
 }
 

@@ -7,7 +7,7 @@
 //! keep their order, and a new field is left out of the JSON while it has its default.
 
 use super::{Header, Plan};
-use crate::fact::Fact;
+use crate::condition::Condition;
 use crate::step::{Act, Step};
 use crate::{Scenario, Setting};
 
@@ -70,7 +70,7 @@ fn normalize(setting: &mut Setting) {
 /// Removes what a step expects. An `expect` step stays, since other steps may wait for it.
 fn expect_nothing(step: &mut Step) {
     match &mut step.act {
-        Act::Expect(fact) => *fact = Fact::always(),
+        Act::Expect(condition) => *condition = Condition::always(),
         Act::Request(_, ask, _) => ask.answer = None,
         _ => {}
     }

@@ -2,13 +2,13 @@
 //!
 //! ```toml
 //! [program]
-//! start = "S1 has printed ready"   # the first start waits for a fact, or for a time such as "2s"
+//! start = "S1 has printed ready"   # the first start waits for a condition, or for a time such as "2s"
 //! restart = "1s"                   # after an exit, it starts again this much later
 //! exits = [75, "lost the lease"]   # the exits that need no other excuse
 //! ```
 
 use super::Program;
-use crate::fact::Quantity;
+use crate::condition::Quantity;
 use crate::mistake::{Checked, wrong_key};
 use crate::spelled::{Spelled, Value};
 use crate::step::When;
@@ -45,8 +45,8 @@ impl Value for When {
 impl When {
     /// Whether it waits for an election, or for a time without a leader.
     pub(super) fn names_leader(&self) -> bool {
-        let Self::Once(fact) = self else { return false };
-        fact.quantities().any(|quantity| matches!(quantity, Quantity::Elections | Quantity::Leaderless))
+        let Self::Once(condition) = self else { return false };
+        condition.quantities().any(|quantity| matches!(quantity, Quantity::Elections | Quantity::Leaderless))
     }
 }
 
@@ -62,8 +62,8 @@ impl Program {
                     format!("start is {at}; expected less than for, which is {}", scenario.duration),
                 );
             }
-            Some(When::Once(fact)) => {
-                fact.check(scenario.nodes, scenario.client_count()).or_else(|what| wrong_key("start", what))?;
+            Some(When::Once(condition)) => {
+                condition.check(scenario.nodes, scenario.client_count()).or_else(|what| wrong_key("start", what))?;
             }
             _ => {}
         }
@@ -98,7 +98,7 @@ fn expected_exit(entry: &Setting) -> Option<ExpectedExit> {
 }
 
 impl Scenario {
-    /// Returns the time or the fact for which a machine waits before its first start.
+    /// Returns the time or the condition for which a machine waits before its first start.
     #[must_use]
     pub fn start_of(&self, node: NodeId) -> Option<When> {
         let first_program = self.possible_programs(node).next()?;

@@ -60,14 +60,15 @@ impl Scenario {
 
         // The remaining keys name nodes and clients, which must exist.
         if let Some(expect) = &self.expect {
-            for fact in &expect.facts {
-                fact.check_kind(self.has_programs()).or_else(|what| wrong_key("expect", what))?;
+            for condition in &expect.conditions {
+                condition.check_kind(self.has_programs()).or_else(|what| wrong_key("expect", what))?;
             }
             expect.check(self.nodes, self.client_count()).or_else(|what| wrong_key("expect", what))?;
         }
         self.faults.check(self.nodes, self.has_programs())?;
-        if let Some(fact) = &self.faults.once {
-            let checked = fact.check_kind(self.has_programs()).and(fact.check(self.nodes, self.client_count()));
+        if let Some(condition) = &self.faults.once {
+            let checked =
+                condition.check_kind(self.has_programs()).and(condition.check(self.nodes, self.client_count()));
             checked.or_else(|what| wrong_key("faults.once", what))?;
         }
         self.check_steps("step", &self.step)?;

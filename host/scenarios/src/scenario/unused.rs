@@ -10,7 +10,7 @@
 //! Many keys apply to only one kind of node: to *guests*, which are Raft nodes written for raftbox, or to *programs*,
 //! which are ordinary servers.
 
-use crate::fact::{Fact, OfNode, Quantity};
+use crate::condition::{Condition, OfNode, Quantity};
 use crate::mistake::WrongKey;
 use crate::step::{Act, Damage, Task};
 use crate::{FaultKind, FaultTrait, Network, OwnFile, PROFILES, Pace, Scenario, Setting, Version};
@@ -60,7 +60,7 @@ impl Scenario {
             self.find_idle_operator(&mut unused);
             self.find_guest_keys(&mut unused);
             self.find_unused_programs(&mut unused);
-            self.find_guest_facts(&mut unused);
+            self.find_guest_conditions(&mut unused);
         }
 
         // Keep the keys that the user wrote. A fault that the file switches off, as in `members = false`, is meant to
@@ -264,27 +264,27 @@ impl Scenario {
         }
     }
 
-    /// Finds the facts, such as `entries dropped by S1 = 0`, about quantities that these programs never report.
-    fn find_guest_facts(&self, unused: &mut UnusedKeys) {
-        let mut check_fact = |key: &str, fact: &Fact| {
-            if !fact.quantities().all(|quantity| self.programs_report(quantity)) {
+    /// Finds the conditions, such as `entries dropped by S1 = 0`, about quantities that these programs never report.
+    fn find_guest_conditions(&self, unused: &mut UnusedKeys) {
+        let mut check_condition = |key: &str, condition: &Condition| {
+            if !condition.quantities().all(|quantity| self.programs_report(quantity)) {
                 let known = "facts about programs know roles, terms, elections, logs, commits, snapshots, answers and printed lines, and with an operator the members";
-                unused.add(key, &format!("\"{fact}\" needs Raft guests; {known}"));
+                unused.add(key, &format!("\"{condition}\" needs Raft guests; {known}"));
             }
         };
 
         if let Some(expect) = &self.expect {
-            for (index, fact) in expect.facts.iter().enumerate() {
-                check_fact(&format!("expect.facts.{index}"), fact);
+            for (index, condition) in expect.conditions.iter().enumerate() {
+                check_condition(&format!("expect.facts.{index}"), condition);
             }
         }
         for (index, step) in self.step.iter().enumerate() {
-            for fact in step.facts() {
-                check_fact(&format!("step.{index}"), fact);
+            for condition in step.conditions() {
+                check_condition(&format!("step.{index}"), condition);
             }
         }
-        if let Some(fact) = &self.faults.once {
-            check_fact("faults.once", fact);
+        if let Some(condition) = &self.faults.once {
+            check_condition("faults.once", condition);
         }
     }
 

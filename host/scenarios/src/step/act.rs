@@ -16,7 +16,7 @@
 //!   is a command to a hook in their Raft library, and a [`Move`] is a prepared sequence of faults.
 
 use super::large::Large;
-use crate::fact::Fact;
+use crate::condition::Condition;
 use crate::moves::{Move, Variation};
 use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use crate::{Replacement, Scenario};
@@ -76,8 +76,8 @@ pub enum Act {
     SplitVote(Vec<Target>),
     /// A node's disk has a fault.
     Disk(Target, Damage),
-    /// This fact is expected now.
-    Expect(Fact),
+    /// This condition is expected now.
+    Expect(Condition),
     /// A program gets SIGTERM.
     Terminate(Target),
     /// A program gets SIGKILL. Its machine goes on.
@@ -197,7 +197,7 @@ pub struct Ask {
     pub key: String,
     /// The operation.
     pub what: Question,
-    /// The expected answer, as in the fact `answer to C1`. The report says whether the client received it.
+    /// The expected answer, as in the condition `answer to C1`. The report says whether the client received it.
     pub answer: Option<String>,
 }
 
@@ -320,11 +320,11 @@ impl Ask {
 }
 
 impl Act {
-    /// The fact that the step expects, now or after the client's answer.
-    pub fn expects(&self) -> Option<Fact> {
+    /// The condition that the step expects, now or after the client's answer.
+    pub fn expects(&self) -> Option<Condition> {
         match self {
-            Self::Expect(fact) => Some(fact.clone()),
-            Self::Request(client, Ask { answer, .. }, _) => Some(Fact::of_answer(*client, answer.as_deref()?)),
+            Self::Expect(condition) => Some(condition.clone()),
+            Self::Request(client, Ask { answer, .. }, _) => Some(Condition::of_answer(*client, answer.as_deref()?)),
             _ => None,
         }
     }
@@ -469,7 +469,7 @@ impl Act {
                 }
             }
             Self::SplitVote(nodes) => nodes.iter().try_for_each(check_target).and_then(|()| check_candidates(nodes)),
-            Self::Expect(fact) => fact.check(nodes, clients),
+            Self::Expect(condition) => condition.check(nodes, clients),
             Self::Operate(task) => task.target().iter().try_for_each(check_target),
             Self::Large(large) => {
                 // Visit each of its nodes, and change none.

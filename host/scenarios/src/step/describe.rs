@@ -1,6 +1,6 @@
 //! Prints the values of a step's keys, for a short sentence about that step, such as `partition S1 S2 | S3`.
 
-use crate::fact::Fact;
+use crate::condition::Condition;
 use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use raftbox_event::units::Span;
 
@@ -23,7 +23,7 @@ macro_rules! words {
     };
 }
 
-words!(i32, i64, u8, u32, String, Span, Name, Target, Jump, Message, Sync, Survive, CrashPoint, Fact);
+words!(i32, i64, u8, u32, String, Span, Name, Target, Jump, Message, Sync, Survive, CrashPoint, Condition);
 
 impl<T: Words> Words for Vec<T> {
     const SEPARATOR: &'static str = " | ";

@@ -12,7 +12,7 @@
 //!
 //! Each value has exactly one encoding. The reader does not trust its input.
 
-use crate::fact::Fact;
+use crate::condition::Condition;
 use crate::step::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use raftbox_event::units::Span;
 use raftbox_event::{Endpoint, MessageName};
@@ -187,7 +187,7 @@ fn unpack_text<T: FromStr + ToString>(from: &mut Reader<'_>) -> Option<T> {
     text.parse().ok().filter(|value: &T| value.to_string() == text)
 }
 
-impl Pack for Fact {
+impl Pack for Condition {
     fn pack(&self, out: &mut Vec<u8>) {
         self.to_string().pack(out);
     }

@@ -32,7 +32,7 @@ use super::describe::Words;
 use super::encode::{Pack, Reader};
 use super::roles::LinkEnd;
 use super::{Step, When};
-use crate::fact::Fact;
+use crate::condition::Condition;
 use crate::mistake::describe_unknown;
 use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use raftbox_event::units::Span;
@@ -124,8 +124,8 @@ keys! {
     file: u32,
     other: Target,
     then: Span,
-    once: Fact,
-    that: Fact,
+    once: Condition,
+    that: Condition,
     answer: String,
     what: String,
     step: u32,
@@ -470,7 +470,7 @@ impl From<Step> for Table {
             When::At(at) => table.at = Some(at),
             When::After(events) => table.after = Some(events),
             When::Then(span) => table.then = Some(span),
-            When::Once(fact) => table.once = Some(fact),
+            When::Once(condition) => table.once = Some(condition),
         }
         table
     }

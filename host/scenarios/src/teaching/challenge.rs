@@ -1,9 +1,9 @@
-//! Challenges: puzzles in which a student makes a buggy Raft violate a property, with few manual actions (*moves*).
+//! Challenges: puzzles in which a student makes a buggy Raft violate a property, with few manual *actions*.
 //!
 //! raftbox's checkers decide whether the student has succeeded, and a link to the run proves it.
 
 use crate::Mistake;
-use crate::fact::Fact;
+use crate::condition::Condition;
 use crate::full_name;
 use crate::step::Step;
 use serde::Deserialize;
@@ -26,8 +26,9 @@ pub struct Challenge {
     pub title: String,
     /// The bug in the nodes.
     pub bug: String,
-    /// The most moves that a solution may take.
-    pub moves: usize,
+    /// The most actions that a solution may take.
+    #[serde(rename = "moves")]
+    pub actions: usize,
     /// Hints, the vaguest first.
     pub hint: Vec<String>,
     /// The rule that the nodes break.
@@ -49,8 +50,9 @@ pub struct Goal {
     pub variant: Option<String>,
     /// The property that must be violated.
     pub violates: Option<String>,
-    /// The fact that must be true.
-    pub fact: Option<Fact>,
+    /// The condition that must be true.
+    #[serde(rename = "fact")]
+    pub condition: Option<Condition>,
     /// A solution.
     pub by: Vec<Step>,
 }

@@ -8,7 +8,7 @@
 
 use super::{About, Beat, FigureParts, Lesson, Level, OPTIONS_MAX, Question, Rule, Source, Switch, Task};
 use crate::compat::lesson::LessonFile;
-use crate::fact::Fact;
+use crate::condition::Condition;
 use crate::reader::{parse, read_table};
 use crate::step::Step;
 use crate::{Mistake, WrongKey, full_name, parted};
@@ -78,22 +78,22 @@ struct BeatInFile {
     variant: Option<String>,
     /// A time. The moment includes all events of that time.
     at: Option<Span>,
-    /// A fact or a list of facts. The moment is the first one between two turns at which all are true. Without `at`,
-    /// one must be false at the previous beat.
+    /// A condition or a list of conditions. The moment is the first one between two turns at which all are true.
+    /// Without `at`, one must be false at the previous beat.
     #[serde(default)]
-    until: Facts,
+    until: Quantities,
     /// How long the run continues after `at` and `until`. `"0s"` adds only the remaining events with the same
     /// timestamp.
     then: Option<Span>,
-    /// A fact or a list of facts that must be true at the moment of this beat.
+    /// A condition or a list of conditions that must be true at the moment of this beat.
     #[serde(default)]
-    holds: Facts,
+    holds: Quantities,
     /// More parts of the figure.
     #[serde(default)]
     shows: String,
-    /// Makes the sentence a question: two to four pairs of a text and a fact. Exactly one fact must be true at the beat
-    /// that answers.
-    options: Option<Vec<(String, Fact)>>,
+    /// Makes the sentence a question: two to four pairs of a text and a condition. Exactly one condition must be true
+    /// at the beat that answers.
+    options: Option<Vec<(String, Condition)>>,
     /// Whether this beat answers the last question. If none says so, the next beat answers.
     #[serde(default)]
     answers: bool,
@@ -113,23 +113,24 @@ struct Goal {
     from: Option<Span>,
     /// A property that the run must violate.
     violates: Option<String>,
-    /// A fact that must be true when the scenario's `for` is over.
-    fact: Option<Fact>,
+    /// A condition that must be true when the scenario's `for` is over.
+    #[serde(rename = "fact")]
+    condition: Option<Condition>,
     /// A solution: steps that are added to those of the scenario.
     by: Vec<Step>,
 }
 
-/// One fact, or a list of facts.
+/// One condition, or a list of conditions.
 #[derive(Default)]
-struct Facts(Vec<Fact>);
+struct Quantities(Vec<Condition>);
 
-impl<'de> Deserialize<'de> for Facts {
+impl<'de> Deserialize<'de> for Quantities {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_any(Self::default())
     }
 }
 
-impl<'de> Visitor<'de> for Facts {
+impl<'de> Visitor<'de> for Quantities {
     type Value = Self;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -137,7 +138,7 @@ impl<'de> Visitor<'de> for Facts {
     }
 
     fn visit_str<E: de::Error>(self, text: &str) -> Result<Self, E> {
-        Ok(Self(vec![Fact::deserialize(de::value::StrDeserializer::new(text))?]))
+        Ok(Self(vec![Condition::deserialize(de::value::StrDeserializer::new(text))?]))
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Self, A::Error> {
@@ -227,7 +228,7 @@ impl File {
 
 impl Goal {
     fn resolve(self, scenario: &str) -> Result<Task, WrongKey> {
-        if self.violates.is_some() == self.fact.is_some() {
+        if self.violates.is_some() == self.condition.is_some() {
             return refuse("goal", "a goal needs either `violates` or `fact`");
         }
         let run = select_run(scenario, self.scenario.as_ref(), self.variant.as_ref());
@@ -236,7 +237,7 @@ impl Goal {
             run,
             from: self.from.map_or(0, |from| from.0),
             violates: self.violates,
-            fact: self.fact,
+            condition: self.condition,
             by: self.by.clone(),
         })
     }

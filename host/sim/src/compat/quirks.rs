@@ -33,8 +33,8 @@ pub(crate) struct Quirks {
     /// The *audit*, the final read of all keys, always waits for all clients. The run ends `settle` after the fault
     /// window, even with keys unread.
     pub(crate) has_fixed_deadline: bool,
-    /// Facts also count the entries that a leader appends by itself.
-    pub(crate) facts_count_all_entries: bool,
+    /// Conditions also count the entries that a leader appends by itself.
+    pub(crate) conditions_count_all_entries: bool,
     /// A client counts refusing replies, not refused attempts. It gives up its session when every node has refused.
     pub(crate) counts_refusing_replies: bool,
 }
@@ -51,7 +51,7 @@ impl Quirks {
         follows_redirects_at_once: false,
         pauses_reorder_messages: false,
         has_fixed_deadline: false,
-        facts_count_all_entries: false,
+        conditions_count_all_entries: false,
         counts_refusing_replies: false,
     };
 
@@ -65,8 +65,12 @@ impl Quirks {
     };
     const V0_1_3: Self = Self { has_no_operator: true, ..Self::V0_1_4 };
     const V0_1_2: Self = Self { follows_redirects_at_once: true, ..Self::V0_1_3 };
-    const V0_1_1: Self =
-        Self { pauses_reorder_messages: true, has_fixed_deadline: true, facts_count_all_entries: true, ..Self::V0_1_2 };
+    const V0_1_1: Self = Self {
+        pauses_reorder_messages: true,
+        has_fixed_deadline: true,
+        conditions_count_all_entries: true,
+        ..Self::V0_1_2
+    };
     const V0_1_0: Self = Self { counts_refusing_replies: true, ..Self::V0_1_1 };
 
     /// Returns the quirks of the release that made a run. `identity` is the header as that release encoded it.

@@ -4,8 +4,8 @@
 //! and schedule its results: a sent message is delivered or lost, a sync completes, an alarm rings.
 //!
 //! A *step* is one act of the scenario, of a random fault or of a person, such as "hold this message". It can wait for
-//! a *fact* about the cluster, such as "S1 leads". A *large step* takes several rounds of messages. The *audit* is the
-//! last phase of a run, in which a client reads every key.
+//! a *condition* about the cluster, such as "S1 leads". A *large step* takes several rounds of messages. The *audit* is
+//! the last phase of a run, in which a client reads every key.
 //!
 //! This code runs for every event. So the most frequent ones take a short path: messages, alarms, and *notes*, which
 //! are a node's reports of its own state.
@@ -35,8 +35,8 @@ impl Scheduler {
             _ => return self.observe_less_frequent(observed),
         }
 
-        if self.step_list.facts().is_some() {
-            self.update_facts_and_programs(observed);
+        if self.step_list.quantities().is_some() {
+            self.update_quantities_and_programs(observed);
         }
     }
 
@@ -48,22 +48,23 @@ impl Scheduler {
             Event::Effect(effect) => self.observe_effect(observed.at, effect),
         }
 
-        // An expected reply is a fact, so the facts must see the event first.
-        if self.step_list.facts().is_some() {
-            self.update_facts_and_programs(observed);
+        // An expected reply is a condition, so the conditions must see the event first.
+        if self.step_list.quantities().is_some() {
+            self.update_quantities_and_programs(observed);
         }
         if let Some(client) = observed.event.client() {
             self.step_list.track_request(client, self.workload.step_of(client));
         }
     }
 
-    /// Updates the *facts*: the conditions that a scenario waits for or expects. A run of programs always has facts.
+    /// Updates the *conditions*: the conditions that a scenario waits for or expects. A run of programs always has
+    /// conditions.
     #[inline(never)]
-    fn update_facts_and_programs(&mut self, observed: &Observed<'_>) {
+    fn update_quantities_and_programs(&mut self, observed: &Observed<'_>) {
         let targets = self.targets();
-        // Healing must not change the facts that the scenario expects.
+        // Healing must not change the conditions that the scenario expects.
         if !self.is_healed {
-            self.step_list.update_facts(observed, targets);
+            self.step_list.update_quantities(observed, targets);
         }
         self.programs.observe(observed, targets, &mut self.step_list, &mut self.timeline);
 

@@ -1,8 +1,9 @@
 //! The steps of a run: when each one is due, what it expects, and what became of it.
 //!
 //! A *step* is one instruction, such as "crash S2". Its *author* is the scenario, a random fault or a person. It waits
-//! for a time, for a number of events, for the previous step, or for a *fact*: a condition on the run, such as a node's
-//! role. [`StepList`] only decides when a step is due. The scheduler performs it, and reports here if it did nothing.
+//! for a time, for a number of events, for the previous step, or for a *condition*: a statement on the run, such as a
+//! node's role. [`StepList`] only decides when a step is due. The scheduler performs it, and reports here if it did
+//! nothing.
 //!
 //! All steps are in one list, and a step's id is its index there. People see a *number*, which counts the steps of one
 //! author. *Interventions* are the steps that a person adds. A *walk* draws random steps while the run goes on, and
@@ -25,8 +26,8 @@ use raftbox_event::units::Span;
 use raftbox_event::{ClientId, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_scenario::Scenario;
+use raftbox_scenario::condition::{Condition, Quantities, Quantity};
 use raftbox_scenario::expectation::Expectation;
-use raftbox_scenario::fact::{Fact, Facts, Quantity};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Step, Target, When};
 use std::collections::BTreeSet;
@@ -60,7 +61,7 @@ impl Position {
     }
 }
 
-/// The nodes that steps and facts call `leader`, `follower` and `crashed` at some moment.
+/// The nodes that steps and conditions call `leader`, `follower` and `crashed` at some moment.
 #[derive(Clone, Copy)]
 pub(super) struct Targets {
     pub(super) leader: NodeId,
@@ -98,7 +99,7 @@ impl TimedStep {
 struct ExpectedReply {
     step: StepId,
     client: ClientId,
-    reply: Fact,
+    reply: Condition,
 }
 
 /// The steps of a run.
@@ -116,15 +117,15 @@ pub(crate) struct StepList {
     timed: Vec<TimedStep>,
     /// The steps that wait for a number of events, sorted by that number.
     awaiting_events: BTreeSet<(u64, StepId)>,
-    /// The steps that wait for a fact, and whose previous steps have run.
-    awaiting_fact: Vec<StepId>,
-    /// The state from which facts are answered. It is `None` if nothing needs a fact.
-    facts: Option<Box<Facts>>,
+    /// The steps that wait for a condition, and whose previous steps have run.
+    awaiting_condition: Vec<StepId>,
+    /// The state from which conditions are answered. It is `None` if nothing needs a condition.
+    quantities: Option<Box<Quantities>>,
 
     /// Whether the random faults wait for `fault_trigger`, or for the setup of programs.
     defers_faults: bool,
-    /// The fact `faults.once` of the scenario.
-    fault_trigger: Option<Fact>,
+    /// The condition `faults.once` of the scenario.
+    fault_trigger: Option<Condition>,
     /// The time at which deferred faults have begun.
     faults_began: Option<Micros>,
 
@@ -134,8 +135,8 @@ pub(crate) struct StepList {
     outstanding_requests: Vec<(ClientId, StepId)>,
 
     expectations: Vec<Expectation>,
-    /// The fact of the first unmet expectation, with its actual value.
-    first_unmet_fact: Option<(Fact, String)>,
+    /// The condition of the first unmet expectation, with its actual value.
+    first_unmet_condition: Option<(Condition, String)>,
     remarks: Vec<Remark>,
     misses: Vec<Miss>,
 }
@@ -166,30 +167,30 @@ impl StepList {
 
         list.fault_trigger = plan.scenario.faults.once.clone();
         list.defers_faults = list.fault_trigger.is_some() || mixed.setup_machine().is_some();
-        list.facts = list.new_facts(plan, mixed, quirks);
+        list.quantities = list.new_quantities(plan, mixed, quirks);
         list
     }
 
-    /// Creates the facts if the run needs any. They cost time for every event.
-    fn new_facts(&self, plan: &Plan, mixed: &Scenario, quirks: Quirks) -> Option<Box<Facts>> {
-        let uses_fact = |step: &Step| matches!(step.when, When::Once(_)) || step.act.expects().is_some();
+    /// Creates the conditions if the run needs any. They cost time for every event.
+    fn new_quantities(&self, plan: &Plan, mixed: &Scenario, quirks: Quirks) -> Option<Box<Quantities>> {
+        let uses_condition = |step: &Step| matches!(step.when, When::Once(_)) || step.act.expects().is_some();
         let are_needed = plan.scenario.expect.is_some()
             || self.fault_trigger.is_some()
             || mixed.has_programs()
-            || self.steps.iter().any(uses_fact);
+            || self.steps.iter().any(uses_condition);
         if !are_needed {
             return None;
         }
 
-        let step_facts = self.steps.iter().flat_map(Step::facts);
-        let expected_facts = plan.scenario.expect.iter().flat_map(|expect| &expect.facts);
+        let step_conditions = self.steps.iter().flat_map(Step::conditions);
+        let expected_conditions = plan.scenario.expect.iter().flat_map(|expect| &expect.conditions);
         let logs = if !cfg!(target_family = "wasm") && mixed.has_programs() { Some(mixed.logs()) } else { None };
-        let facts = Facts::new(mixed.nodes)
-            .counting_only_requested(mixed.has_no_own_entries() && !quirks.facts_count_all_entries)
-            .reading(step_facts.chain(expected_facts).chain(&self.fault_trigger))
+        let quantities = Quantities::new(mixed.nodes)
+            .counting_only_requested(mixed.has_no_own_entries() && !quirks.conditions_count_all_entries)
+            .reading(step_conditions.chain(expected_conditions).chain(&self.fault_trigger))
             .with_logs(logs)
             .with_group(mixed.main_group());
-        Some(Box::new(facts))
+        Some(Box::new(quantities))
     }
 
     // The list of steps.
@@ -319,7 +320,8 @@ impl StepList {
 
     // Steps that wait for something else.
 
-    /// Starts the wait of the step at this position, if that step has the same author and waits for a delay or a fact.
+    /// Starts the wait of the step at this position, if that step has the same author and waits for a delay or a
+    /// condition.
     pub(super) fn schedule_next_step(&mut self, position: Position, timeline: &mut Timeline) {
         let next = position.next_step();
         let author = match position {
@@ -334,10 +336,10 @@ impl StepList {
         match self.step(next).when {
             When::Then(Span(delay)) => timeline.schedule(timeline.now() + delay, self.queue_item(next)),
             When::Once(_) => {
-                self.awaiting_fact.push(next);
-                if let Some(facts) = &mut self.facts {
-                    // A fact about the last turn of a node must not be met by an event from before this wait.
-                    facts.end_turn();
+                self.awaiting_condition.push(next);
+                if let Some(quantities) = &mut self.quantities {
+                    // A condition about the last turn of a node must not be met by an event from before this wait.
+                    quantities.end_turn();
                 }
             }
             When::At(_) | When::After(_) => {}
@@ -350,10 +352,10 @@ impl StepList {
         if next < self.first_fault && self.step(next).follows_at_once() { Some(next) } else { None }
     }
 
-    /// Removes the next step whose number of events is reached, or whose fact is true.
+    /// Removes the next step whose number of events is reached, or whose condition is true.
     #[inline]
     pub(super) fn pop_triggered_step(&mut self, events: u64) -> Option<StepId> {
-        if self.awaiting_events.is_empty() && self.awaiting_fact.is_empty() {
+        if self.awaiting_events.is_empty() && self.awaiting_condition.is_empty() {
             return None;
         }
         self.search_triggered_step(events)
@@ -368,48 +370,49 @@ impl StepList {
             return Some(step);
         }
 
-        let is_triggered = |step: &StepId| matches!(&self.step(*step).when, When::Once(fact) if self.is_true(fact));
-        let index = self.awaiting_fact.iter().position(is_triggered)?;
-        Some(self.awaiting_fact.remove(index))
+        let is_triggered =
+            |step: &StepId| matches!(&self.step(*step).when, When::Once(condition) if self.is_true(condition));
+        let index = self.awaiting_condition.iter().position(is_triggered)?;
+        Some(self.awaiting_condition.remove(index))
     }
 
-    // Facts.
+    // Conditions.
 
-    pub(super) fn facts(&self) -> Option<&Facts> {
-        self.facts.as_deref()
+    pub(super) fn quantities(&self) -> Option<&Quantities> {
+        self.quantities.as_deref()
     }
 
-    /// Updates the facts with an event, and with the targets after it.
-    pub(super) fn update_facts(&mut self, observed: &Observed<'_>, targets: Targets) {
-        if let Some(facts) = &mut self.facts {
-            facts.observe(observed);
-            facts.decide(targets.leader, targets.crashed);
+    /// Updates the conditions with an event, and with the targets after it.
+    pub(super) fn update_quantities(&mut self, observed: &Observed<'_>, targets: Targets) {
+        if let Some(quantities) = &mut self.quantities {
+            quantities.observe(observed);
+            quantities.decide(targets.leader, targets.crashed);
         }
     }
 
     /// Returns the program that last logged that it leads, during the fault window.
     pub(super) fn logged_leader(&self) -> Option<NodeId> {
-        self.facts()?.elected()
+        self.quantities()?.elected()
     }
 
-    /// Returns the quantities in the facts for which steps wait.
+    /// Returns the quantities in the conditions for which steps wait.
     pub(super) fn awaited_quantities(&self) -> Vec<Quantity> {
         let mut quantities = Vec::new();
         for step in &self.steps {
-            if let When::Once(fact) = &step.when {
-                quantities.extend(fact.quantities());
+            if let When::Once(condition) = &step.when {
+                quantities.extend(condition.quantities());
             }
         }
         quantities
     }
 
-    fn is_true(&self, fact: &Fact) -> bool {
-        let (_, is_true) = fact.ask(self.facts().expect("a step asks for facts"));
+    fn is_true(&self, condition: &Condition) -> bool {
+        let (_, is_true) = condition.ask(self.quantities().expect("a step asks for facts"));
         is_true
     }
 
-    fn actual_value(&self, fact: &Fact) -> String {
-        fact.actual(self.facts().expect("a step asks for facts"))
+    fn actual_value(&self, condition: &Condition) -> String {
+        condition.actual(self.quantities().expect("a step asks for facts"))
     }
 
     // Expectations.
@@ -418,27 +421,27 @@ impl StepList {
         &self.expectations
     }
 
-    pub(crate) fn first_unmet_fact(&self) -> Option<&(Fact, String)> {
-        self.first_unmet_fact.as_ref()
+    pub(crate) fn first_unmet_condition(&self) -> Option<&(Condition, String)> {
+        self.first_unmet_condition.as_ref()
     }
 
-    /// Records whether a fact that a step expects is true now.
-    pub(super) fn check_fact(&mut self, step: StepId, fact: &Fact) {
-        let wrong_value = if self.is_true(fact) { None } else { Some(self.actual_value(fact)) };
-        self.record_expectation(step, fact, wrong_value);
+    /// Records whether a condition that a step expects is true now.
+    pub(super) fn check_condition(&mut self, step: StepId, condition: &Condition) {
+        let wrong_value = if self.is_true(condition) { None } else { Some(self.actual_value(condition)) };
+        self.record_expectation(step, condition, wrong_value);
     }
 
     /// Records whether a program's client got the answer that its step expects, if the step expects one.
     pub(super) fn check_answer(&mut self, step: StepId, answer: &str) {
         let act = &self.step(step).act;
-        if let (Act::Request(_, ask, _), Some(fact)) = (act, act.expects()) {
+        if let (Act::Request(_, ask, _), Some(condition)) = (act, act.expects()) {
             let wrong_value = if ask.answer.as_deref() == Some(answer) { None } else { Some(answer.to_owned()) };
-            self.record_expectation(step, &fact, wrong_value);
+            self.record_expectation(step, &condition, wrong_value);
         }
     }
 
     /// Saves the reply that a step expects, until its request has ended.
-    pub(super) fn expect_reply(&mut self, step: StepId, client: ClientId, reply: Fact) {
+    pub(super) fn expect_reply(&mut self, step: StepId, client: ClientId, reply: Condition) {
         let index = self.expected_replies.partition_point(|expected| expected.step < step);
         self.expected_replies.insert(index, ExpectedReply { step, client, reply });
     }
@@ -461,7 +464,7 @@ impl StepList {
     fn check_reply(&mut self, step: StepId) {
         if let Ok(index) = self.expected_replies.binary_search_by_key(&step, |expected| expected.step) {
             let expected = self.expected_replies.remove(index);
-            self.check_fact(step, &expected.reply);
+            self.check_condition(step, &expected.reply);
         }
     }
 
@@ -469,7 +472,7 @@ impl StepList {
     pub(super) fn check_remaining_replies(&mut self) {
         for ExpectedReply { step, client, reply } in std::mem::take(&mut self.expected_replies) {
             if self.outstanding_requests.contains(&(client, step)) {
-                self.check_fact(step, &reply);
+                self.check_condition(step, &reply);
             } else {
                 let value = "unknown, because the client has not sent the request yet";
                 self.record_expectation(step, &reply, Some(value.into()));
@@ -478,11 +481,11 @@ impl StepList {
     }
 
     /// Records the result of an expectation, which is met if there is no `wrong_value`.
-    fn record_expectation(&mut self, step: StepId, fact: &Fact, wrong_value: Option<String>) {
+    fn record_expectation(&mut self, step: StepId, condition: &Condition, wrong_value: Option<String>) {
         if let Some(value) = &wrong_value {
-            self.first_unmet_fact.get_or_insert_with(|| (fact.clone(), value.clone()));
+            self.first_unmet_condition.get_or_insert_with(|| (condition.clone(), value.clone()));
         }
-        let what = format!("{} {} expects {fact}", self.origin(step).word(), self.number(step));
+        let what = format!("{} {} expects {condition}", self.origin(step).word(), self.number(step));
         self.expectations.push(Expectation { what, is: wrong_value });
     }
 
@@ -537,12 +540,12 @@ impl StepList {
         }
 
         for step in std::mem::take(&mut self.unperformed) {
-            if let Some(fact) = self.step(step).act.expects() {
-                self.record_expectation(step, &fact, Some("unknown, because the step never ran".into()));
+            if let Some(condition) = self.step(step).act.expects() {
+                self.record_expectation(step, &condition, Some("unknown, because the step never ran".into()));
             }
             let reason = match &self.step(step).when {
-                When::Once(fact) if self.awaiting_fact.contains(&step) => {
-                    format!("the run ended first; at the end, the value was {}", self.actual_value(fact))
+                When::Once(condition) if self.awaiting_condition.contains(&step) => {
+                    format!("the run ended first; at the end, the value was {}", self.actual_value(condition))
                 }
                 When::Once(_) | When::Then(_) => "the run ended before the previous step ran".into(),
                 When::At(_) | When::After(_) => "the run ended first".into(),

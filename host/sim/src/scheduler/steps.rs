@@ -20,7 +20,7 @@ use super::{Scheduler, links};
 use raftbox_event::crash_point::CrashPoint;
 use raftbox_event::{Endpoint, MessageName, NodeId, Signal};
 use raftbox_observe::members::NodeSet;
-use raftbox_scenario::fact::Facts;
+use raftbox_scenario::condition::Quantities;
 use raftbox_scenario::step::{Act, Mail, Survive, Target};
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -152,7 +152,7 @@ impl Scheduler {
             }
             Act::Request(..) | Act::Operate(_) => programs.assign_to_operator(step, act, targets, timeline)?,
 
-            Act::Expect(fact) => step_list.check_fact(step, fact),
+            Act::Expect(condition) => step_list.check_condition(step, condition),
             Act::Large(large) => large_steps.enqueue(step, *large),
         }
         Ok(())
@@ -167,7 +167,7 @@ impl Scheduler {
     }
 
     fn follower(&self) -> NodeId {
-        self.step_list.facts().map_or(1, Facts::follower)
+        self.step_list.quantities().map_or(1, Quantities::follower)
     }
 
     /// Replaces the roles in an act's lists, such as `leader`, by the servers that have them now. In a cluster of

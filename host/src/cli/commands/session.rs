@@ -36,7 +36,7 @@ use raftbox_scenario::plan::sha256;
 use raftbox_toolchain::census::{Census, LeftOut};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
-use raftbox_tools::hunt::causes::Tested;
+use raftbox_tools::hunt::groups::Tested;
 use raftbox_tools::hunt::{DETERMINISM, Outcome};
 use raftbox_tools::keep::Stop;
 use raftbox_tools::scope::{Absence, Item, Topic};
@@ -224,7 +224,7 @@ impl<'a> Session<'a> {
 
         if execution.reports.annotate {
             let secrets = &execution.reports.batch.secrets();
-            annotation::print(&summary, secrets, &|cause| Location::in_test(&cause.first, &runner.binary), err)?;
+            annotation::print(&summary, secrets, &|group| Location::in_test(&group.first, &runner.binary), err)?;
         }
 
         if self.first_failure.is_none() {
@@ -257,14 +257,14 @@ impl<'a> Session<'a> {
 
         let is_brief = self.request.execution.reports.is_brief();
         if is_brief {
-            text::search::print_causes(printer, &summary.causes_by_frequency(), out)?;
+            text::search::print_groups(printer, &summary.groups_by_frequency(), out)?;
         } else {
             search::print_summary(printer, summary, out)?;
         }
         Ok(is_brief)
     }
 
-    /// Returns the record of the first cause of a search.
+    /// Returns the record of the first group of a search.
     fn last_failure_of(&self, runner: &Runner, subject: &Subject, summary: &Summary) -> Option<LastFailure> {
         let runs = Runs { subject: subject.clone(), ..self.request.runs.clone() };
         let failure = LastFailure::of_search(summary, &runs, None)?;
@@ -531,12 +531,12 @@ fn run_with_live_output(
 ///
 /// An example is a test that relies on a short sleep.
 fn explain_schedules(runner: &Runner, summary: &Summary, out: &mut dyn Write) -> Result<(), Error> {
-    /// The most causes (groups of similar failures) to examine, because each needs further runs.
-    const CAUSES_MAX: usize = 20;
+    /// The most groups of similar failures to examine, because each needs further runs.
+    const GROUPS_MAX: usize = 20;
 
-    let causes =
-        summary.causes_by_frequency().into_iter().filter(|cause| cause.first.property != DETERMINISM).take(CAUSES_MAX);
-    let failed_tests = BTreeSet::from_iter(causes.map(|cause| (cause.seed, &cause.first.property)));
+    let groups =
+        summary.groups_by_frequency().into_iter().filter(|group| group.first.property != DETERMINISM).take(GROUPS_MAX);
+    let failed_tests = BTreeSet::from_iter(groups.map(|group| (group.seed, &group.first.property)));
 
     for (seed, test) in failed_tests {
         for condition in runner.find_failure_conditions(seed, test)? {

@@ -1,6 +1,6 @@
-//! `--annotate`: prints each cause as a workflow command of GitHub Actions, which shows it at its source line.
+//! `--annotate`: prints each group as a workflow command of GitHub Actions, which shows it at its source line.
 //!
-//! A *cause* is a group of failures that differ only in details. Its *account* lists the few events that led to one of
+//! A *group* has failures that differ only in details. Its *account* lists the few events that led to one of
 //! them. An annotation looks like this:
 //!
 //! ```text
@@ -15,7 +15,7 @@ use crate::cluster::scripts::is_script;
 use crate::paths::relative_path;
 use crate::test::Binary;
 use raftbox_scenario::judgement::Failure;
-use raftbox_tools::hunt::causes::Cause;
+use raftbox_tools::hunt::groups::FailureGroup;
 use raftbox_tools::masking::Secrets;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -30,10 +30,10 @@ pub(crate) struct Location {
 }
 
 impl Location {
-    /// Returns the source line in the account of a cause. Without one, returns the file of the cluster.
-    pub(crate) fn in_cluster(cause: &Cause, accounts: &[SeedAccount], built: &Built) -> Option<Self> {
+    /// Returns the source line in the account of a group. Without one, returns the file of the cluster.
+    pub(crate) fn in_cluster(group: &FailureGroup, accounts: &[SeedAccount], built: &Built) -> Option<Self> {
         let sources = built.sources();
-        let in_source = account_of(cause, accounts).and_then(|account| {
+        let in_source = account_of(group, accounts).and_then(|account| {
             let call = account.nearest_call()?;
             let script = sources.iter().find(|source| is_script(source)).map(|script| script.to_path_buf());
             Some(Self { file: script.or_else(|| find_source(&sources, &call.file))?, line: Some(call.line) })
@@ -76,25 +76,25 @@ pub(crate) fn print_no_result(command: &str, kept_file: Option<&Path>, out: &mut
     writeln!(out, "::error {file}title={}::{message}", escape_property("raftbox: no result"))
 }
 
-/// Prints an annotation for each cause of a search. A violation is an error, and an undecided property is a warning.
+/// Prints an annotation for each group of a search. A violation is an error, and an undecided property is a warning.
 pub(crate) fn print(
     summary: &Summary,
     secrets: &Secrets,
-    find_location: &dyn Fn(&Cause) -> Option<Location>,
+    find_location: &dyn Fn(&FailureGroup) -> Option<Location>,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    for cause in summary.causes_by_frequency() {
+    for group in summary.groups_by_frequency() {
         let mut properties = Vec::new();
-        if let Some(Location { file, line }) = find_location(cause) {
+        if let Some(Location { file, line }) = find_location(group) {
             properties.push(file_property(&file));
             properties.extend(line.map(|line| format!("line={line}")));
         }
-        properties.push(format!("title={}", escape_property(&format!("raftbox: {}", cause.first.property))));
+        properties.push(format!("title={}", escape_property(&format!("raftbox: {}", group.first.property))));
 
-        let mut message = secrets.masked_text(&cause.first.what);
-        message.extend(summary.about.reproduction_command(cause.seed).map(|command| format!("\n\n{command}")));
+        let mut message = secrets.masked_text(&group.first.what);
+        message.extend(summary.about.reproduction_command(group.seed).map(|command| format!("\n\n{command}")));
 
-        let level = if cause.first.is_violation() { "error" } else { "warning" };
+        let level = if group.first.is_violation() { "error" } else { "warning" };
         writeln!(out, "::{level} {}::{}", properties.join(","), escape_message(&message))?;
     }
     Ok(())

@@ -10,7 +10,7 @@ use crate::environment::Environment;
 use raftbox_check::needs::{NEEDS, Need};
 use raftbox_event::names;
 use raftbox_scenario::Scenario;
-use raftbox_tools::hunt::causes::Tested;
+use raftbox_tools::hunt::groups::Tested;
 
 /// Returns a warning for each setting that is probably a mistake, such as equal election timeouts.
 /// Only the built-in node gets them, because raftbox does not know the settings of other nodes.

@@ -19,8 +19,8 @@ use raftbox_scenario::judgement;
 use raftbox_scenario::plan::Plan;
 use raftbox_sim::scheduler::script::Remark;
 use raftbox_teaching::challenge;
-use raftbox_tools::hunt::causes::{Cause, Tested};
 use raftbox_tools::hunt::coverage;
+use raftbox_tools::hunt::groups::{FailureGroup, Tested};
 use raftbox_tools::hunt::tally::Counts;
 use raftbox_tools::scope::{self, Gap, Topic};
 use raftbox_tools::search::{About, Conclusion, Stop};
@@ -298,7 +298,7 @@ pub(crate) fn search(summary: &Summary, accounts: &[SeedAccount]) -> Value {
         failed: summary.failed.len(),
         wanted: summary.wanted,
         stopped: summary.stopped,
-        causes: summary.causes().into_iter().map(|cause| cause_json(cause, about)).collect(),
+        causes: summary.causes().into_iter().map(|cause| group_json(cause, about)).collect(),
         accounts: accounts.to_vec(),
         events: summary.events,
         wall_us: u64::try_from(summary.wall.as_micros()).unwrap_or(u64::MAX),
@@ -309,7 +309,7 @@ pub(crate) fn search(summary: &Summary, accounts: &[SeedAccount]) -> Value {
 }
 
 /// Returns the first failure of a cause, with the data of its seeds.
-fn cause_json(Cause { seed, first, seeds, later }: &Cause, about: &About) -> Value {
+fn group_json(FailureGroup { seed, first, seeds, later }: &FailureGroup, about: &About) -> Value {
     let mut object = json!(FailureJson::of(first, about.tested));
     object["seeds"] = json!(seeds);
     object["seed"] = json!(seed);

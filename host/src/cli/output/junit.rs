@@ -6,10 +6,10 @@
 //! | file | contents |
 //! |---|---|
 //! | `by_property` | a case for each failed test or property |
-//! | `by_cause` | a case for each *cause*, a group of similar failures; one bug can fail ten properties |
+//! | `by_group` | a case for each *group* of similar failures; one bug can fail ten properties |
 //! | `cases` | the cases that both forms have |
 
-mod by_cause;
+mod by_group;
 mod by_property;
 mod cases;
 
@@ -39,7 +39,7 @@ pub(crate) fn write(reports: &ReportOptions, tool_name: &str, summaries: &[Summa
     write_with_accounts(reports, tool_name, summaries, &[])
 }
 
-/// Writes the report with the accounts of the causes, the events that led to them. Only the form `by_cause` has those.
+/// Writes the report with the accounts of the groups, the events that led to them. Only the form `by_group` has those.
 pub(crate) fn write_with_accounts(
     reports: &ReportOptions,
     tool_name: &str,
@@ -50,7 +50,7 @@ pub(crate) fn write_with_accounts(
     let secrets = &reports.batch.secrets();
     let suites = match reports.junit_by {
         JunitForm::Property => by_property::suites(summaries, secrets),
-        JunitForm::Cause => by_cause::suites(summaries, accounts, secrets, reports.batch.kept_file.as_deref()),
+        JunitForm::Cause => by_group::suites(summaries, accounts, secrets, reports.batch.kept_file.as_deref()),
     };
     write_report(file, tool_name, reports.batch.set_suites(suites), secrets)
 }

@@ -13,7 +13,7 @@ use crate::tool::Tool;
 use raftbox_event::printable;
 use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::DETERMINISM;
-use raftbox_tools::hunt::causes::Tested;
+use raftbox_tools::hunt::groups::Tested;
 use raftbox_tools::hunt::ledger::Before;
 use raftbox_tools::hunt::tally::Counts;
 use raftbox_tools::scope::{Scope, Topic};
@@ -66,7 +66,7 @@ pub(crate) fn print_summary_with_remark(
     if !printer.reports.is_text() {
         writeln!(out, "{}", json::search(summary, &[]))
     } else if printer.reports.is_brief() && !printer.has_failed_build() {
-        text::search::print_causes(printer, &summary.causes_by_frequency(), out)?;
+        text::search::print_groups(printer, &summary.groups_by_frequency(), out)?;
         text::search::print_ending(printer, summary, remark, out)
     } else {
         text::search::print_full_result(printer, summary, remark, out)?;
@@ -126,7 +126,7 @@ pub(crate) fn print_end_of_single_run(
         && let Some(failed_seed) = summary.first()
     {
         let mut screen = printer.screen();
-        text::causes::add_command(&mut screen, failed_seed, printer);
+        text::groups::add_command(&mut screen, failed_seed, printer);
         screen.print(out)?;
     }
     if printer.reports.is_brief() {

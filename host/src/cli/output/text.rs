@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! testing the guest my-raft with chaos, seeds 0 to 99             what was tested
-//! ✗ 12 seeds: commit-rule by event 411: S1 committed …            each cause once, with its account
+//! ✗ 12 seeds: commit-rule by event 411: S1 committed …            each group once, with its account
 //! · not judged: read-safety                                       the limits of the result
 //! ✗ 12 of 100 seeds failed                                        the verdict
 //! next        raftbox show                                        the next command
@@ -16,7 +16,7 @@
 //! |---|---|
 //! | `title` | what is tested |
 //! | `story` | the main events of one seed |
-//! | `causes` | the causes, which are groups of similar failures, with the events that led to them |
+//! | `groups` | the groups of similar failures, with the events that led to them |
 //! | `properties` | the properties that have not failed one seed |
 //! | `node_table` | the nodes at the end of one seed |
 //! | `statistics` | the counts and the speed |
@@ -24,7 +24,7 @@
 //! | `run` | the result of one seed, from those pieces |
 //! | `search` | the result of many seeds, from those pieces |
 
-pub(crate) mod causes;
+pub(crate) mod groups;
 mod node_table;
 mod properties;
 pub(crate) mod run;

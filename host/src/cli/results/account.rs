@@ -1,11 +1,11 @@
 //! The *account* of a failing seed: the few events that led to its violation. `work/explainer.rs` builds it.
 //!
-//! A *cause* is a group of failures that differ only in details. A search has one account for each of its main causes.
+//! A *group* has failures that differ only in details. A search has one account for each of its main groups.
 
 use raftbox_event::EventNumber;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_scenario::plan::Header;
-use raftbox_tools::hunt::causes::Cause;
+use raftbox_tools::hunt::groups::FailureGroup;
 use raftbox_tools::likelihood::Likelihood;
 use serde::Serialize;
 
@@ -34,12 +34,12 @@ impl SeedAccount {
     }
 }
 
-/// Returns the account of a cause, if it has one.
-pub(crate) fn account_of<'a>(cause: &Cause, accounts: &'a [SeedAccount]) -> Option<&'a FailureAccount> {
-    // A search that has shrunk its example has only that account, which can have another seed than the cause.
+/// Returns the account of a group, if it has one.
+pub(crate) fn account_of<'a>(group: &FailureGroup, accounts: &'a [SeedAccount]) -> Option<&'a FailureAccount> {
+    // A search that has shrunk its example has only that account, which can have another seed than the group.
     let is_only_account = accounts.len() == 1;
     for SeedAccount { seed, account, .. } in accounts {
-        if account.property == cause.first.property && (*seed == cause.seed || is_only_account) {
+        if account.property == group.first.property && (*seed == group.seed || is_only_account) {
             return Some(account);
         }
     }

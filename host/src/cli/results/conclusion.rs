@@ -9,7 +9,7 @@
 use crate::Summary;
 use crate::cli::exit_code;
 
-use raftbox_tools::hunt::causes::Tested;
+use raftbox_tools::hunt::groups::Tested;
 use raftbox_tools::scope::{Gap, Topic};
 use raftbox_tools::search::{Conclusion, Stop};
 

@@ -2,7 +2,7 @@
 //! manual.
 //!
 //! A *challenge* is a task in raftbox's web page. A student submits a *link*, a text that encodes a run with the
-//! student's *moves*, such as a crash of a node.
+//! student's *actions*, such as a crash of a node.
 
 use raftbox_event::printable;
 use raftbox_teaching::challenge::submissions::Submission;
@@ -26,7 +26,8 @@ pub(crate) struct Row {
     /// The name of its challenge, or `null`.
     pub(crate) challenge: Option<String>,
     /// The number of its moves, or `null` if it was not judged.
-    moves: Option<usize>,
+    #[serde(rename = "moves")]
+    actions: Option<usize>,
     /// The result in words.
     pub(crate) message: String,
     /// The `source` of an earlier link with the same moves at the same times, or `null`.
@@ -54,7 +55,7 @@ impl Row {
             ok: false,
             result: RowResult::NoLink,
             challenge: None,
-            moves: None,
+            actions: None,
             message: "this line has no link".into(),
             same_as: None,
         }
@@ -69,7 +70,7 @@ impl Row {
             ok: verdict.result == Outcome::Solved,
             result: RowResult::Judged(verdict.result),
             challenge: Some(verdict.challenge),
-            moves: Some(verdict.moves),
+            actions: Some(verdict.actions),
             message: verdict.message,
             ..self
         }

@@ -48,14 +48,14 @@ pub(crate) struct LastFailure {
     pub(crate) inputs: Vec<PrivateInput>,
 }
 
-/// Returns the failure of a chosen seed. Without one, returns the example of the commonest cause, which the output has
+/// Returns the failure of a chosen seed. Without one, returns the example of the commonest group, which the output has
 /// first.
 pub(crate) fn example(summary: &Summary, chosen: Option<u64>) -> Option<(u64, &Failure)> {
     if let Some(seed) = chosen {
         return Some((seed, summary.failed.get(&seed)?.first()?));
     }
-    let cause = *summary.causes_by_frequency().first()?;
-    Some((cause.seed, &cause.first))
+    let group = *summary.groups_by_frequency().first()?;
+    Some((group.seed, &group.first))
 }
 
 impl LastFailure {

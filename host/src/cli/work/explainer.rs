@@ -1,7 +1,7 @@
 //! Builds the accounts of failures, for a single run and for a search of many seeds.
 //!
-//! The *account* of a violation (a [`Breach`]) lists the few events that led to it. Failures with the same *cause*
-//! differ only in details, so one example of each cause becomes a [`Case`]. The [`Explainer`] treats it in two phases:
+//! The *account* of a violation (a [`Breach`]) lists the few events that led to it. Failures in the same *group*
+//! differ only in details, so one example of each group becomes a [`Case`]. The [`Explainer`] treats it in two phases:
 //!
 //! 1. It runs the failing *plan*, the scenario with its seed, once or twice more, and builds the account.
 //! 2. It runs *trials*: many changed plans, which show the faults that the failure needs. With `--likelihood`, they
@@ -21,7 +21,7 @@ use crate::{Error, Summary, debug};
 use raftbox_check::Breach;
 use raftbox_scenario::judgement::{Failure, first_breach};
 use raftbox_scenario::plan::Header;
-use raftbox_tools::hunt::causes::Cause;
+use raftbox_tools::hunt::groups::FailureGroup;
 use raftbox_tools::likelihood::Likelihood;
 use raftbox_tools::search::examples;
 use std::io::{self, Write};
@@ -45,15 +45,15 @@ pub(crate) struct Case<'a> {
 }
 
 impl Case<'_> {
-    /// Whether the violation of this case is an example of `cause`.
-    pub(crate) fn has_cause(&self, cause: &Cause) -> bool {
+    /// Whether the violation of this case is an example of `group`.
+    pub(crate) fn has_group(&self, group: &FailureGroup) -> bool {
         self.failures
             .iter()
-            .any(|failure| failure.cause == cause.first.cause && failure.breach.as_ref() == Some(self.breach))
+            .any(|failure| failure.group == group.first.group && failure.breach.as_ref() == Some(self.breach))
     }
 }
 
-/// Returns a case for each cause of a plan's failures. `--likelihood` applies only to the first one.
+/// Returns a case for each group of a plan's failures. `--likelihood` applies only to the first one.
 pub(crate) fn cases_of_run<'a>(header: &Header, failures: &'a [Failure], questions: &Questions) -> Vec<Case<'a>> {
     let mut cases = Vec::new();
     for breach in examples::to_explain_in_run(&header.plan.scenario, failures) {
@@ -63,7 +63,7 @@ pub(crate) fn cases_of_run<'a>(header: &Header, failures: &'a [Failure], questio
     cases
 }
 
-/// Returns the cases of the commonest causes of a search. `--likelihood` applies only to its first failing seed.
+/// Returns the cases of the commonest groups of a search. `--likelihood` applies only to its first failing seed.
 pub(crate) fn cases_of_search<'a>(built: &Built, summary: &'a Summary, questions: &Questions) -> Vec<Case<'a>> {
     let likelihood_seed = if questions.likelihood { summary.first() } else { None };
     let mut cases = Vec::new();
@@ -75,7 +75,7 @@ pub(crate) fn cases_of_search<'a>(built: &Built, summary: &'a Summary, questions
 }
 
 impl Explainer<'_> {
-    /// Prints and returns an account for each cause of a plan's failures.
+    /// Prints and returns an account for each group of a plan's failures.
     pub(crate) fn explain_run(
         &mut self,
         header: &Header,
@@ -97,7 +97,7 @@ impl Explainer<'_> {
         Ok(self.explain_cases(&[case], &mut io::sink())?.pop())
     }
 
-    /// Prints and returns the accounts of the commonest causes of a search.
+    /// Prints and returns the accounts of the commonest groups of a search.
     pub(crate) fn explain_search(
         &mut self,
         built: &Built,

@@ -120,13 +120,13 @@ fn explain_briefly(
         let Some(seed_account) = explainer.build_account(case)? else { break };
         accounts.push(seed_account);
     }
-    let with_code = Vec::from_iter(accounts.iter().map(|seed_account| text::causes::with_code(seed_account, built)));
-    let is_only_cause = text::run::causes_of(report).len() == 1;
-    text::run::print_story_and_causes(report, &with_code, is_only_cause, environment, out)?;
+    let with_code = Vec::from_iter(accounts.iter().map(|seed_account| text::groups::with_code(seed_account, built)));
+    let is_only_group = text::run::groups_of(report).len() == 1;
+    text::run::print_story_and_groups(report, &with_code, is_only_group, environment, out)?;
 
     for (seed_account, case) in accounts.iter_mut().zip(&cases) {
         explainer.run_trials(seed_account, case)?;
-        text::causes::print_trials(seed_account, is_only_cause, environment, out)?;
+        text::groups::print_trials(seed_account, is_only_group, environment, out)?;
     }
     text::run::print_limits(report, environment, out)?;
     Ok(accounts)

@@ -36,9 +36,9 @@ pub struct Submission {
 /// The run that a link names.
 #[allow(clippy::large_enum_variant, reason = "only one exists at a time")]
 pub enum Target {
-    /// The link has a whole plan: a scenario, a seed and the student's actions (*moves*).
+    /// The link has a whole plan: a scenario, a seed and the student's actions.
     Plan(Written),
-    /// The link opens a challenge, but has no moves.
+    /// The link opens a challenge, but has no actions.
     Start(Attempt),
     /// The link opens something else, such as a lesson or the workshop.
     Other,
@@ -125,11 +125,11 @@ pub fn open(link: &str) -> Result<Target, Broken> {
         None => &link,
     };
 
-    // Until the first move, the address of the page has only the names of the challenge and its scenario.
+    // Until the first action, the address of the page has only the names of the challenge and its scenario.
     let value = |key: &str| fragment.split('&').find_map(|part| part.strip_prefix(key));
     if value("link=").is_none() && fragment.contains('=') {
         let name = value("scenario=").or(value("lesson=")).filter(|_| value("run=").is_none());
-        return Ok(name.and_then(Attempt::without_moves).map_or(Target::Other, Target::Start));
+        return Ok(name.and_then(Attempt::without_actions).map_or(Target::Other, Target::Start));
     }
     Written::decode(fragment).map(Target::Plan)
 }

@@ -9,7 +9,7 @@ use super::reaction::Situation;
 use raftbox_check::programs::LIVENESS;
 use raftbox_event::Micros;
 use raftbox_event::units::{Size, Span};
-use raftbox_scenario::fact::Fact;
+use raftbox_scenario::condition::Condition;
 use raftbox_scenario::judgement::Known;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::{Act, Large, Step, When};
@@ -39,9 +39,9 @@ pub(super) struct Run {
     pub(super) name: String,
     /// The number of seeds, by default 1.
     pub(super) seeds: Option<u64>,
-    /// The facts that must be true at the end of `for`. They are the evidence that the script does its work.
+    /// The conditions that must be true at the end of `for`. They are the evidence that the script does its work.
     #[serde(default)]
-    goals: Vec<Fact>,
+    goals: Vec<Condition>,
     /// The numbers of the steps that can do nothing although the script is correct.
     #[serde(default)]
     may_fail: Vec<usize>,
@@ -197,7 +197,7 @@ pub(super) fn stop_judging(scenario: &mut Scenario, property: &str, reason: &str
     if property == LIVENESS {
         scenario.settle = MILLISECOND;
     }
-    if !scenario.known.iter().any(|known| known.property == property && known.cause.is_empty()) {
-        scenario.known.push(Known { property: property.into(), cause: String::new(), reason: reason.into() });
+    if !scenario.known.iter().any(|known| known.property == property && known.message.is_empty()) {
+        scenario.known.push(Known { property: property.into(), message: String::new(), reason: reason.into() });
     }
 }

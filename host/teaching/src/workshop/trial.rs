@@ -121,7 +121,7 @@ impl<E: Engine<Turn>> Trial<E> {
 
     /// Describes the first state that the run has not reached.
     pub(super) fn missed_goal(&self) -> Option<String> {
-        let (fact, value) = self.simulation.first_unmet_fact()?;
+        let (fact, value) = self.simulation.first_unmet_condition()?;
         Some(format!("the servers never reached the state `{fact}`; they ended with {value}"))
     }
 

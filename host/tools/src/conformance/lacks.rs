@@ -8,14 +8,14 @@
 //! |---|---|
 //! | changes of members, transfers | the node refuses such a request, and never grants one |
 //! | snapshots, pre-votes | no *note*, a report of the node's own state, shows one |
-//! | a choice that Raft leaves open | the run ends with the facts in `ALLOWED_BEHAVIOURS` |
+//! | a choice that Raft leaves open | the run ends with the conditions in `ALLOWED_BEHAVIOURS` |
 
 use raftbox_abi::client::{Attempt, Operation, Reason, Reply, Request};
 use raftbox_abi::note::{Body, EntryKind, Role};
 use raftbox_check::Caveat;
 use raftbox_event::{Cause, ClientId, Effect, Event};
 use raftbox_observe::Observed;
-use raftbox_scenario::fact::{Fact, Facts, OfNode, Quantity};
+use raftbox_scenario::condition::{Condition, OfNode, Quantities, Quantity};
 use raftbox_scenario::judgement::{EXPECTATION, Failure};
 use raftbox_scenario::step::{Act, Damage, Large, Question, Step, When};
 use raftbox_scenario::{Scenario, Setting};
@@ -38,48 +38,48 @@ pub(super) const STALLED_DISK: &str = "stalled-disk";
 /// A behaviour that Raft allows, although a scenario expects another one.
 struct AllowedBehaviour {
     scenario: &'static str,
-    /// The *facts* at the end of a correct run with this behaviour: conditions in the syntax of a scenario's
+    /// The *conditions* at the end of a correct run with this behaviour: conditions in the syntax of a scenario's
     /// expectations. `S1` is a server, and `C1` a client.
-    facts: &'static [&'static str],
+    conditions: &'static [&'static str],
     description: &'static str,
 }
 
 const ALLOWED_BEHAVIOURS: [AllowedBehaviour; 9] = [
     AllowedBehaviour {
         scenario: "failed-write-of-a-leader",
-        facts: &["elections = 2", "winner of term 2 = S1", "entries dropped by S2 = 0"],
+        conditions: &["elections = 2", "winner of term 2 = S1", "entries dropped by S2 = 0"],
         description: WRITES_FIRST,
     },
-    AllowedBehaviour { scenario: STALLED_DISK, facts: &["elections = 1"], description: IGNORES_STALL },
-    AllowedBehaviour { scenario: "slow-leader-disk", facts: &["answer to C1 = none"], description: WRITES_FIRST },
+    AllowedBehaviour { scenario: STALLED_DISK, conditions: &["elections = 1"], description: IGNORES_STALL },
+    AllowedBehaviour { scenario: "slow-leader-disk", conditions: &["answer to C1 = none"], description: WRITES_FIRST },
     AllowedBehaviour {
         scenario: "follower-read",
-        facts: &["answer to C2 = 1", "answer to C3 = refused"],
+        conditions: &["answer to C2 = 1", "answer to C3 = refused"],
         description: "its followers answer no reads by index (thesis, 6.4)",
     },
     AllowedBehaviour {
         scenario: "lab-count:one-by-one",
-        facts: &["commit of S1 = 24"],
+        conditions: &["commit of S1 = 24"],
         description: "it ignores the settings inflight_max and batch_entries",
     },
     AllowedBehaviour {
         scenario: "session-expired",
-        facts: &["answer to C1 = 1", "answer to C2 = 1"],
+        conditions: &["answer to C1 = 1", "answer to C2 = 1"],
         description: "it ignores the setting session_expiry",
     },
     AllowedBehaviour {
         scenario: "stale-read",
-        facts: &["winner of term 2 = S2", "role of S1 != leader", "role of S1 != down"],
+        conditions: &["winner of term 2 = S2", "role of S1 != leader", "role of S1 != down"],
         description: STEPS_DOWN,
     },
     AllowedBehaviour {
         scenario: "slow-clock:paused",
-        facts: &["winner of term 2 = S2", "role of S1 != leader", "role of S1 != down"],
+        conditions: &["winner of term 2 = S2", "role of S1 != leader", "role of S1 != down"],
         description: STEPS_DOWN,
     },
     AllowedBehaviour {
         scenario: "two-leaders",
-        facts: &[
+        conditions: &[
             "winner of term 2 = S3",
             "entries dropped by S1 = 1",
             "entries dropped by S2 = 1",
@@ -193,7 +193,7 @@ impl ObservedFeatures {
     pub(super) fn missing_feature(
         &self,
         scenario: &Scenario,
-        end: Option<&Facts>,
+        end: Option<&Quantities>,
         failures: &[Failure],
     ) -> Option<String> {
         if let Some(what) = self.refused.difference(&self.granted).next() {
@@ -202,11 +202,11 @@ impl ObservedFeatures {
 
         let is_set = |key: &str, value| scenario.node.get(key) == Some(&Setting::Switch(value));
         let is_install = |quantity| matches!(quantity, Quantity::Node(OfNode::Installed, _));
-        let needs_snapshots = facts(scenario).flat_map(Fact::quantities).any(is_install)
+        let needs_snapshots = conditions(scenario).flat_map(Condition::quantities).any(is_install)
             || failures.iter().any(|failure| self.has_filled_its_memory(scenario, failure));
-        let holds_at_end = |fact: &&str| {
+        let holds_at_end = |condition: &&str| {
             let Some(end) = end else { return false };
-            let (_, is_true) = parse_fact(fact).ask(end);
+            let (_, is_true) = parse_condition(condition).ask(end);
             is_true
         };
 
@@ -220,7 +220,7 @@ impl ObservedFeatures {
             "its leaders append empty entries, although no_op = false"
         } else {
             let mut behaviours = ALLOWED_BEHAVIOURS.iter().filter(|behaviour| behaviour.scenario == scenario.name);
-            behaviours.find(|behaviour| behaviour.facts.iter().all(holds_at_end))?.description
+            behaviours.find(|behaviour| behaviour.conditions.iter().all(holds_at_end))?.description
         };
         Some(what.into())
     }
@@ -264,40 +264,44 @@ pub(super) fn reuses_node_id(scenario: &Scenario) -> bool {
     scenario.step.iter().any(|step| matches!(step.act, Act::Disk(_, Damage::Wipe) | Act::Large(Large::Replace(_))))
 }
 
-fn parse_fact(fact: &str) -> Fact {
-    fact.parse().expect("a test reads the facts of this file")
+fn parse_condition(condition: &str) -> Condition {
+    condition.parse().expect("a test reads the facts of this file")
 }
 
 fn caveats(failure: &Failure) -> impl Iterator<Item = &Caveat> {
     failure.breach.iter().flat_map(|breach| &breach.caveats)
 }
 
-/// Returns the facts that a scenario waits for, or expects.
-fn facts(scenario: &Scenario) -> impl Iterator<Item = &Fact> {
-    scenario.step.iter().flat_map(Step::facts).chain(scenario.expect.iter().flat_map(|expect| &expect.facts))
+/// Returns the conditions that a scenario waits for, or expects.
+fn conditions(scenario: &Scenario) -> impl Iterator<Item = &Condition> {
+    scenario.step.iter().flat_map(Step::conditions).chain(scenario.expect.iter().flat_map(|expect| &expect.conditions))
 }
 
 /// Returns a scenario without the expectations that count `Refused` notes, if it has some.
 pub(super) fn without_refusals(scenario: &Scenario) -> Option<Scenario> {
     use OfNode::{AppendsRefused, RequestsRefused, VotesRefused};
-    let counts_refusals = |fact: &Fact| {
-        fact.quantities().any(|one| matches!(one, Quantity::Node(VotesRefused | AppendsRefused | RequestsRefused, _)))
+    let counts_refusals = |condition: &Condition| {
+        condition
+            .quantities()
+            .any(|one| matches!(one, Quantity::Node(VotesRefused | AppendsRefused | RequestsRefused, _)))
     };
 
     let mut relaxed = scenario.clone();
     if let Some(expect) = &mut relaxed.expect {
-        expect.facts.retain(|fact| !counts_refusals(fact));
+        expect.conditions.retain(|condition| !counts_refusals(condition));
     }
 
     // A step that expects a refusal is not removed, so that the other steps keep their numbers and times. It expects a
-    // fact that is always true instead.
-    let always_true = parse_fact("elections >= 0");
-    for step in
-        relaxed.step.iter_mut().filter(|step| matches!(step.act, Act::Expect(_)) && step.facts().any(counts_refusals))
+    // condition that is always true instead.
+    let always_true = parse_condition("elections >= 0");
+    for step in relaxed
+        .step
+        .iter_mut()
+        .filter(|step| matches!(step.act, Act::Expect(_)) && step.conditions().any(counts_refusals))
     {
         step.act = Act::Expect(always_true.clone());
         // If the step still counts refusals, it does so in the condition that it waits for.
-        if step.facts().any(counts_refusals) {
+        if step.conditions().any(counts_refusals) {
             step.when = When::Once(always_true.clone());
         }
     }
@@ -309,13 +313,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_tables_name_cases_and_facts() {
+    fn the_tables_name_cases_and_conditions() {
         let cases = crate::conformance::cases(&(0..0)).unwrap();
         for name in ALLOWED_BEHAVIOURS.iter().map(|behaviour| behaviour.scenario).chain(SCENARIOS_WITH_LONG_LOGS) {
             assert!(cases.iter().any(|case| case.scenario.name == name), "{name}");
         }
-        for fact in ALLOWED_BEHAVIOURS.iter().flat_map(|behaviour| behaviour.facts) {
-            drop(parse_fact(fact));
+        for condition in ALLOWED_BEHAVIOURS.iter().flat_map(|behaviour| behaviour.conditions) {
+            drop(parse_condition(condition));
         }
         assert!(cases.iter().any(|case| without_refusals(&case.scenario).is_some()));
     }

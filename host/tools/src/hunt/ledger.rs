@@ -89,7 +89,7 @@ pub fn short_hash(bytes: &[u8]) -> String {
 /// Returns the *variant* of a run: a hash of the inputs that decide its result, and are no part of its name.
 ///
 /// These are the scenario's expectations, the faults and checks that it demands, and the sources of its `files`. The
-/// steps count too, because they can expect facts and answers.
+/// steps count too, because they can expect conditions and answers.
 #[must_use]
 pub fn variant_hash(scenario: &Scenario, demanded: &Scope) -> String {
     let files = Vec::from_iter(scenario.programs().map(|(_, program)| &program.files));

@@ -10,7 +10,7 @@ use crate::scope::{KeptGoal, Topic};
 use raftbox_check::{Breach, BreachKind, Caveat};
 use raftbox_event::{Cause, Event, Micros, MoveStage, Operation};
 use raftbox_observe::Observed;
-use raftbox_scenario::judgement::{CauseKey, Failure};
+use raftbox_scenario::judgement::{Failure, GroupKey};
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::situation::Situation;
 use raftbox_sim::engine::{Abort, Engine};
@@ -31,7 +31,7 @@ pub struct Witness {
     pub(super) faults: Vec<String>,
 }
 
-/// Whether two violations can have the same cause. Their messages are not compared, because those have details of their
+/// Whether two violations can be in one group. Their messages are not compared, because those have details of their
 /// runs.
 #[must_use]
 pub fn is_alike(original: &Breach, other: &Breach) -> bool {
@@ -42,7 +42,7 @@ pub fn is_alike(original: &Breach, other: &Breach) -> bool {
     original.property == other.property
         && original.library_bug() == other.library_bug()
         && is_excusable(original) == is_excusable(other)
-        && (!is_exit || CauseKey::of(original) == CauseKey::of(other))
+        && (!is_exit || GroupKey::of(original) == GroupKey::of(other))
 }
 
 /// Returns the name of the move that enters a stage in this event.

@@ -3,11 +3,11 @@
 //! Most numbers cover only the *fault window*, in which clients work and faults happen. At its end, raftbox repairs all
 //! faults. The rest of the run shows whether the cluster recovers.
 //!
-//! Leaders and terms come from [`Facts`], which also answers a scenario's expectations, such as `elections = 2`. So
-//! "time without a leader" means the same in both. Every seed of a search has a meter, so it must be cheap. *Guests*,
-//! the Rafts that are written for raftbox, report their state in *notes*. Most of their events change no fact, so the
-//! meter does not pass those on. Ordinary servers (*programs*) show their roles in their output, so the facts get all
-//! of their events.
+//! Leaders and terms come from [`Quantities`], which also answers a scenario's expectations, such as `elections = 2`.
+//! So "time without a leader" means the same in both. Every seed of a search has a meter, so it must be cheap.
+//! *Guests*, the Rafts that are written for raftbox, report their state in *notes*. Most of their events change no
+//! fact, so the meter does not pass those on. Ordinary servers (*programs*) show their roles in their output, so the
+//! quantities get all of their events.
 
 use super::Measurement;
 use super::repairs::{Recovery, Repairs};
@@ -16,14 +16,14 @@ use raftbox_abi::note::{Body, Note};
 use raftbox_check::Checkers;
 use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId};
 use raftbox_observe::Observed;
-use raftbox_scenario::fact::{Facts, OfNode, Quantity, Value};
+use raftbox_scenario::condition::{OfNode, Quantities, Quantity, Value};
 use raftbox_scenario::{FaultKind, Scenario};
 
 /// Measures the fault window of a run, and the recovery after it.
 #[derive(Clone)]
 #[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct Meter {
-    facts: Facts,
+    quantities: Quantities,
     node_count: NodeId,
     has_programs: bool,
     /// A walk, a run of random large steps, sets the clocks forward as it likes, so its times mean nothing.
@@ -48,8 +48,8 @@ pub struct Meter {
 /// The state of a run after its fault window.
 #[derive(Clone)]
 struct AfterFaults {
-    /// A copy of the facts that follows the events while the cluster has no leader. `None` once it has one.
-    facts_without_leader: Option<Facts>,
+    /// A copy of the conditions that follows the events while the cluster has no leader. `None` once it has one.
+    quantities_without_leader: Option<Quantities>,
     last_retry_at: Option<Micros>,
 }
 
@@ -65,7 +65,7 @@ impl Meter {
         let has_programs = !cfg!(target_family = "wasm") && scenario.has_programs();
         let logs = if has_programs { Some(scenario.logs()) } else { None };
         Self {
-            facts: Facts::new(scenario.nodes).with_logs(logs),
+            quantities: Quantities::new(scenario.nodes).with_logs(logs),
             node_count: scenario.nodes,
             has_programs,
             is_walk: scenario.faults.walk,
@@ -94,7 +94,7 @@ impl Meter {
             return self.observe_after_faults(observed);
         }
 
-        let changes_facts = match observed.event {
+        let changes_quantities = match observed.event {
             Event::Effect(Effect::Sent { message, .. }) => {
                 if let (Endpoint::Node(_), Endpoint::Node(_)) = (message.from, message.to) {
                     self.messages += 1;
@@ -106,7 +106,8 @@ impl Meter {
                     self.has_role_notes = true;
                     true
                 }
-                // Commits are frequent, so the meter tracks them itself, which is much cheaper than updating the facts.
+                // Commits are frequent, so the meter tracks them itself, which is much cheaper than updating the
+                // conditions.
                 Some(Note { group: 0, body: Body::Commit { index } }) => {
                     self.highest_commit = self.highest_commit.max(*index);
                     false
@@ -126,33 +127,33 @@ impl Meter {
                 observed.is_crash()
             }
         };
-        if changes_facts || self.has_programs {
-            self.update_facts(observed);
+        if changes_quantities || self.has_programs {
+            self.update_quantities(observed);
         }
     }
 
     #[inline(never)]
     fn observe_after_faults(&mut self, observed: &Observed<'_>) {
         let after_faults = self.after_faults.get_or_insert_with(|| AfterFaults {
-            facts_without_leader: (!self.facts.has_leader()).then(|| self.facts.clone()),
+            quantities_without_leader: (!self.quantities.has_leader()).then(|| self.quantities.clone()),
             last_retry_at: None,
         });
         if is_retry(observed) {
             after_faults.last_retry_at = Some(observed.at);
         }
-        if let Some(facts) = &mut after_faults.facts_without_leader {
-            facts.observe(observed);
-            if facts.has_leader() {
-                after_faults.facts_without_leader = None;
+        if let Some(quantities) = &mut after_faults.quantities_without_leader {
+            quantities.observe(observed);
+            if quantities.has_leader() {
+                after_faults.quantities_without_leader = None;
             }
         }
     }
 
     #[inline(never)]
-    fn update_facts(&mut self, observed: &Observed<'_>) {
-        let had_leader = self.facts.has_leader();
-        self.facts.observe(observed);
-        if had_leader && !self.facts.has_leader() {
+    fn update_quantities(&mut self, observed: &Observed<'_>) {
+        let had_leader = self.quantities.has_leader();
+        self.quantities.observe(observed);
+        if had_leader && !self.quantities.has_leader() {
             self.leader_lost_at.get_or_insert(observed.at);
         }
     }
@@ -165,7 +166,7 @@ impl Meter {
     }
 
     fn number(&self, quantity: Quantity) -> u64 {
-        if let Value::Number(number) = self.facts.value(quantity) { number } else { 0 }
+        if let Value::Number(number) = self.quantities.value(quantity) { number } else { 0 }
     }
 
     /// Returns the time at which the cluster first lost its leader.
@@ -195,8 +196,8 @@ impl Meter {
         if has_roles {
             // The wait for the first leader counts only if it never ends.
             let elections = self.number(Quantity::Elections);
-            measurement.leaderless = Some(if elections == 0 { end } else { self.facts.leaderless_until(end) });
-            measurement.ends_without_leader = !self.facts.has_leader();
+            measurement.leaderless = Some(if elections == 0 { end } else { self.quantities.leaderless_until(end) });
+            measurement.ends_without_leader = !self.quantities.has_leader();
             measurement.elections = Some(elections);
         }
         if has_terms {
@@ -231,7 +232,7 @@ impl Meter {
         }
 
         let Some(after_faults) = after_faults else { return };
-        let lacks_leader = measurement.ends_without_leader && after_faults.facts_without_leader.is_some();
+        let lacks_leader = measurement.ends_without_leader && after_faults.quantities_without_leader.is_some();
         let has_late_success = successes.last().is_some_and(|last| *last >= self.window_end);
         let has_tried = answers.last_vain_attempt >= Some(self.window_end);
         measurement.never_recovered = !has_late_success && (lacks_leader || has_tried);

@@ -15,8 +15,8 @@ use raftbox_event::printable;
 use raftbox_observe::client_line::REPLIES;
 use raftbox_observe::client_line::etcd::WATCH_REQUEST;
 use raftbox_observe::logs::progress::APPLIED;
+use raftbox_scenario::condition::{OfNode, Quantity};
 use raftbox_scenario::expectation::Expectations;
-use raftbox_scenario::fact::{OfNode, Quantity};
 use raftbox_scenario::judgement::{EXPECTATION, shape};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::Step;
@@ -158,7 +158,7 @@ impl Scope {
     pub fn add_programs(&mut self, plan: &Plan, programs: &Programs) {
         let scenario = &plan.scenario;
         self.add_log_rules(scenario, programs);
-        self.add_rules_for_facts(scenario, programs);
+        self.add_rules_for_conditions(scenario, programs);
         self.add_skipped_checks(scenario, programs);
         self.add_unsent_admin_requests(plan, programs);
         for location in programs.paused_loops() {
@@ -189,22 +189,23 @@ impl Scope {
         }
     }
 
-    /// Requires the log rules that the scenario's *facts* depend on: the conditions that it expects or waits for.
+    /// Requires the log rules that the scenario's *conditions* depend on: the conditions that it expects or waits for.
     ///
-    /// Without a matching line, a fact would only compare zeros.
-    fn add_rules_for_facts(&mut self, scenario: &Scenario, programs: &Programs) {
+    /// Without a matching line, a condition would only compare zeros.
+    fn add_rules_for_conditions(&mut self, scenario: &Scenario, programs: &Programs) {
         let [has_roles, has_terms] = programs.knows_roles_and_terms();
         let has_matched = |wanted| programs.rule_matches().any(|(key, _, has_matched)| key == wanted && has_matched);
-        let expected_facts = scenario.expect.iter().flat_map(|expect| &expect.facts);
-        let facts_in_steps = scenario.step.iter().flat_map(Step::facts);
+        let expected_conditions = scenario.expect.iter().flat_map(|expect| &expect.conditions);
+        let conditions_in_steps = scenario.step.iter().flat_map(Step::conditions);
 
-        for fact in expected_facts.chain(facts_in_steps).chain(&scenario.faults.once) {
+        for condition in expected_conditions.chain(conditions_in_steps).chain(&scenario.faults.once) {
             let mut require = |name: &str, is_known: bool, rule: &str| {
-                let why = format_args!("the fact \"{fact}\" needs {name}, and no line shows any; add or check {rule}");
+                let why =
+                    format_args!("the fact \"{condition}\" needs {name}, and no line shows any; add or check {rule}");
                 self.add(Topic::LogRule, name, Item::counted(is_known.into()).if_absent(Absence::Certain, why));
             };
 
-            for quantity in fact.quantities() {
+            for quantity in condition.quantities() {
                 match quantity {
                     Quantity::Node(OfNode::Commit, _) => {
                         require("commits", has_matched("commit") || programs.has_commit_facts(), "`log.commit`");
@@ -215,7 +216,7 @@ impl Scope {
                     }
                     // raftbox knows these without any rule.
                     Quantity::Lines(_) | Quantity::Node(OfNode::Membership, _) => {}
-                    _ if fact.is_about_running() => {}
+                    _ if condition.is_about_running() => {}
                     _ => require("roles", has_roles, "`log.leader`"),
                 }
             }

@@ -1,7 +1,7 @@
 //! Chooses the seeds of a finished search that `raftbox` saves, explains and shrinks.
 //!
 //! Each of these needs more runs, and one bug fails many seeds. So a few examples stand for all failures with the same
-//! *cause*. The terms:
+//! *group*. The terms:
 //!
 //! - An *account* explains a violation by the events that led to it. It needs the checker's record, the [`Breach`].
 //! - A *walk* is a run of random large steps, such as "S2 wins an election".
@@ -10,13 +10,13 @@
 
 use super::Summary;
 use crate::hunt::DETERMINISM;
-use crate::hunt::causes::{Cause, Tested};
+use crate::hunt::groups::{FailureGroup, Tested};
 use raftbox_check::{Breach, is_step_rule};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::judgement::Failure;
 use std::collections::BTreeMap;
 
-/// The most causes of a search that get an account. Each needs a run.
+/// The most groups of a search that get an account. Each needs a run.
 const EXPLAINED_MAX: usize = 5;
 /// A failing walk is shrunk automatically only up to this number of events, because shrinking runs it hundreds of
 /// times.
@@ -35,22 +35,22 @@ pub fn to_save(summary: &Summary) -> Option<u64> {
 
 /// Returns the violations that get an account, each with its seed.
 ///
-/// The seed that the user has asked about comes first, if it failed. The shortest runs of the other causes follow.
+/// The seed that the user has asked about comes first, if it failed. The shortest runs of the other groups follow.
 #[must_use]
 pub fn to_explain(summary: &Summary, requested_seed: Option<u64>) -> Vec<(u64, &Breach)> {
     let mut examples = Vec::new();
-    let mut requested_cause = None;
+    let mut requested_group = None;
     if let Some(seed) = requested_seed
         && let Some(failures) = summary.failed.get(&seed)
         && let Some(failure) = failures.iter().find(|failure| failure.breach.is_some())
         && let Some(breach) = &failure.breach
     {
         examples.push((seed, breach));
-        requested_cause = Some(&failure.cause);
+        requested_group = Some(&failure.group);
     }
 
-    for Cause { seed, first: failure, .. } in summary.causes_by_frequency() {
-        if requested_cause != Some(&failure.cause)
+    for FailureGroup { seed, first: failure, .. } in summary.groups_by_frequency() {
+        if requested_group != Some(&failure.group)
             && let Some(breach) = &failure.breach
         {
             examples.push((*seed, breach));
@@ -60,14 +60,14 @@ pub fn to_explain(summary: &Summary, requested_seed: Option<u64>) -> Vec<(u64, &
     examples
 }
 
-/// Returns the violations of one run that get an account: the first one of each cause.
+/// Returns the violations of one run that get an account: the first one of each group.
 pub fn to_explain_in_run<'a>(
     scenario: &Scenario,
     failures: &'a [Failure],
 ) -> impl Iterator<Item = &'a Breach> + use<'a> {
     // Later failures can count as consequences of the first one, so begin with one that can get an account.
     let first_explainable = failures.iter().take_while(|failure| failure.breach.is_none()).count();
-    let independent_failures = Tested::of(scenario).with_own_causes(&failures[first_explainable..]);
+    let independent_failures = Tested::of(scenario).with_own_groups(&failures[first_explainable..]);
     independent_failures.filter_map(|failure| failure.breach.as_ref()).take(EXPLAINED_MAX)
 }
 
@@ -78,18 +78,18 @@ fn is_shrinkable(failure: &Failure) -> bool {
 
 /// Returns the seed and the property of the failing walk that is shrunk without being asked for.
 ///
-/// That is the best example of the first cause. One bug breaks many properties, so more examples would repeat it.
+/// That is the best example of the first group. One bug breaks many properties, so more examples would repeat it.
 #[must_use]
 pub fn walk_to_shrink<'a>(scenario: &Scenario, summary: &'a Summary) -> Option<(u64, &'a str)> {
     if !scenario.faults.walk {
         return None;
     }
-    let cause = summary.causes_by_frequency().into_iter().find(|cause| is_shrinkable(&cause.first))?;
+    let group = summary.groups_by_frequency().into_iter().find(|group| is_shrinkable(&group.first))?;
 
-    let shortest_run = Example { event: cause.first.event?, seed: cause.seed };
-    let mut best_first = earliest_harm(summary, cause).into_iter().chain([shortest_run]);
+    let shortest_run = Example { event: group.first.event?, seed: group.seed };
+    let mut best_first = earliest_harm(summary, group).into_iter().chain([shortest_run]);
     let example = best_first.find(|example| example.event <= SHRUNK_EVENTS_MAX)?;
-    Some((example.seed, &*cause.first.property))
+    Some((example.seed, &*group.first.property))
 }
 
 /// A seed with the event at which it fails. Shorter runs sort first.
@@ -99,17 +99,17 @@ struct Example {
     seed: u64,
 }
 
-/// If a cause is a wrong step, this returns the earliest harm that has followed it in any run.
+/// If a group is a wrong step, this returns the earliest harm that has followed it in any run.
 ///
 /// The shortest run often breaks the rule where nothing can go wrong, so it does not show why the rule exists.
-fn earliest_harm(summary: &Summary, cause: &Cause) -> Option<Example> {
-    if !is_step_rule(&cause.first.property) {
+fn earliest_harm(summary: &Summary, group: &FailureGroup) -> Option<Example> {
+    if !is_step_rule(&group.first.property) {
         return None;
     }
 
-    let runs_with_cause = summary.failed.iter().filter(|(_, failures)| failures[0].cause == cause.first.cause);
+    let runs_with_group = summary.failed.iter().filter(|(_, failures)| failures[0].group == group.first.group);
     let mut harms = Vec::new();
-    for (&seed, failures) in runs_with_cause {
+    for (&seed, failures) in runs_with_group {
         for failure in failures {
             if !is_step_rule(&failure.property)
                 && let Some(event) = failure.event
@@ -132,9 +132,9 @@ pub fn to_shrink(summary: &Summary) -> Vec<(u64, &str)> {
             continue;
         }
 
-        // All bad exits of programs violate one property, so each of their causes counts separately.
-        let exit_cause = if failure.exit.is_some() { Some(&failure.cause) } else { None };
-        first_seeds.entry((&failure.property, exit_cause)).or_insert((seed, &*failure.property));
+        // All bad exits of programs violate one property, so each of their groups counts separately.
+        let exit_group = if failure.exit.is_some() { Some(&failure.group) } else { None };
+        first_seeds.entry((&failure.property, exit_group)).or_insert((seed, &*failure.property));
     }
     first_seeds.into_values().collect()
 }

@@ -32,7 +32,7 @@ use crate::masking::Secrets;
 use crate::scope::Topic;
 use raftbox_check::LibraryBug;
 use raftbox_event::trace::Digest;
-use raftbox_scenario::judgement::{CauseKey, Exit, Failure};
+use raftbox_scenario::judgement::{Exit, Failure, GroupKey};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,8 +47,8 @@ pub(super) struct Line {
     pub(super) entry: Entry,
     /// One for each item of `broken`, since format 4. `raftbox merge` groups failures by its `key`. If a program did
     /// not end well, its `exit` has `machine`, `is_server`, `message`, and perhaps the failed `test`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    causes: Vec<StoredCause>,
+    #[serde(rename = "causes", default, skip_serializing_if = "Vec::is_empty")]
+    groups: Vec<StoredGroup>,
     /// The number of events.
     #[serde(default)]
     events: u64,
@@ -75,21 +75,21 @@ pub(super) struct Line {
 
 /// The fields of a failure that a merge needs beside its text.
 #[derive(Serialize, Deserialize)]
-struct StoredCause {
-    key: CauseKey,
+struct StoredGroup {
+    key: GroupKey,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     exit: Option<Exit>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     library_bug: Option<LibraryBug>,
 }
 
-impl StoredCause {
+impl StoredGroup {
     fn from_failure(failure: &Failure) -> Self {
-        Self { key: failure.cause.clone(), exit: failure.exit.clone(), library_bug: failure.library_bug }
+        Self { key: failure.group.clone(), exit: failure.exit.clone(), library_bug: failure.library_bug }
     }
 
     fn into_failure(self, StoredFailure { property, event, what }: StoredFailure) -> Failure {
-        Failure { property, event, what, cause: self.key, exit: self.exit, library_bug: self.library_bug, breach: None }
+        Failure { property, event, what, group: self.key, exit: self.exit, library_bug: self.library_bug, breach: None }
     }
 }
 
@@ -98,9 +98,9 @@ impl Line {
     pub(super) fn parse_outcome(text: &str) -> Outcome {
         let line: Self = serde_json::from_str(text).expect("it was read before");
         let Entry { seed, broken, .. } = line.entry;
-        let has_causes = line.causes.len() == broken.len();
-        let failures = if has_causes {
-            line.causes.into_iter().zip(broken).map(|(cause, broken)| cause.into_failure(broken)).collect()
+        let has_groups = line.groups.len() == broken.len();
+        let failures = if has_groups {
+            line.groups.into_iter().zip(broken).map(|(group, broken)| group.into_failure(broken)).collect()
         } else {
             broken.into_iter().map(compat::ledgers::failure_from_text).collect()
         };
@@ -307,7 +307,7 @@ impl LedgerWriter {
         };
         self.append(&Line {
             entry,
-            causes: failures.iter().map(StoredCause::from_failure).collect(),
+            groups: failures.iter().map(StoredGroup::from_failure).collect(),
             events: outcome.events,
             counts: tally.store(),
             covered: outcome.tally.coverage.beyond(&summary.tally.coverage),
@@ -342,7 +342,7 @@ impl LedgerWriter {
                 Entry { run: self.run_name.clone(), seed: u64::MAX, digest: ledger::NO_RUN.into(), broken: Vec::new() };
             self.append(&Line {
                 entry,
-                causes: Vec::new(),
+                groups: Vec::new(),
                 events: 0,
                 counts: None,
                 covered: None,
@@ -374,12 +374,12 @@ fn masked_failure(failure: &Failure, secrets: &Secrets) -> Failure {
     let exit = failure.exit.clone().map(|exit| Exit { message: secrets.masked_text(&exit.message), ..exit });
 
     // A key has the words of its message without their digits, so no mask would find a secret there.
-    let cause = if what == failure.what || failure.library_bug.is_some() {
-        failure.cause.clone()
+    let group = if what == failure.what || failure.library_bug.is_some() {
+        failure.group.clone()
     } else {
-        CauseKey::of_message(&failure.property, exit.as_ref().map_or(&what, |exit| &exit.message))
+        GroupKey::of_message(&failure.property, exit.as_ref().map_or(&what, |exit| &exit.message))
     };
-    Failure { what, exit, cause, breach: None, ..failure.clone() }
+    Failure { what, exit, group, breach: None, ..failure.clone() }
 }
 
 /// Whether a folder contains the ledger or the current folder.

@@ -20,8 +20,8 @@ use super::subject::About;
 use super::summary::{Stop, Summary};
 use crate::compat::ledgers::{AssumedVariants, SearchQuirks};
 use crate::error::{Error, wrong};
-use crate::hunt::causes::Tested;
 use crate::hunt::coverage::Coverage;
+use crate::hunt::groups::Tested;
 use crate::hunt::ledger::{NO_RUN, parse_lines, plan_prefix};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -10,7 +10,7 @@ pub trait Observer {
     fn begin(&mut self, _earlier_results: &Before, _seed_count: u64) {}
 
     /// A seed has failed. Seeds arrive in the order in which they start, however long each one runs.
-    fn fail(&mut self, seed: u64, failures: &[Failure], has_new_cause: bool);
+    fn fail(&mut self, seed: u64, failures: &[Failure], has_new_group: bool);
 
     /// Returns a reason to stop. The search asks after each seed, and when it has waited for some time.
     fn poll(&mut self, _summary: &Summary, _has_waited: bool) -> Option<Stop> {
@@ -25,12 +25,12 @@ impl<F: FnMut(u64, &[Failure])> Observer for F {
     }
 }
 
-/// Adds the causes of a seed's failures to the summary, and passes the failures to the observer.
+/// Adds the groups of a seed's failures to the summary, and passes the failures to the observer.
 ///
-/// The caller keeps the seeds in order, so the first seed of a cause does not depend on the timing of threads.
+/// The caller keeps the seeds in order, so the first seed of a group does not depend on the timing of threads.
 pub(super) fn report_failures(observer: &mut dyn Observer, summary: &mut Summary, seed: u64, failures: &[Failure]) {
     if !failures.is_empty() {
-        let has_new_cause = summary.causes.insert(seed, failures);
-        observer.fail(seed, failures, has_new_cause);
+        let has_new_group = summary.groups.insert(seed, failures);
+        observer.fail(seed, failures, has_new_group);
     }
 }

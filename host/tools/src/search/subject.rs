@@ -8,7 +8,7 @@
 //! `raftbox merge` can print a report without the subject.
 
 use crate::compat::ledgers::SearchQuirks;
-use crate::hunt::causes::Tested;
+use crate::hunt::groups::Tested;
 use crate::hunt::ledger::Before;
 use crate::hunt::{Outcome, judge_twice_until, judge_until};
 use crate::masking::Secrets;

@@ -3,7 +3,7 @@
 //! A running search or a merge of *ledgers*, the files with each seed's result, fills a [`Summary`] seed by seed. The
 //! `raftbox` command derives its report and its exit code from it, and `Search::check` its panic message.
 //!
-//! One bug fails many seeds, so the summary groups failures by their *cause*. A failure without an event is no
+//! One bug fails many seeds, so the summary puts failures into *groups*. A failure without an event is no
 //! violation: it stands for a property that could not be decided.
 //!
 //! A search without failures is not always a pass. Its *scope* counts the faults and checks that the user has asked
@@ -12,7 +12,7 @@
 use super::subject::About;
 use super::variables::{self, SEED};
 use crate::hunt::Outcome;
-use crate::hunt::causes::{Cause, Causes};
+use crate::hunt::groups::{FailureGroup, FailureGroups};
 use crate::hunt::tally::Tally;
 use crate::measure::Series;
 use crate::scope::{Absence, Item, Scope, Topic};
@@ -75,7 +75,7 @@ impl Conclusion {
     }
 }
 
-/// The results of a search. It prints as the causes of its failures.
+/// The results of a search. It prints as the groups of its failures.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Summary {
@@ -99,15 +99,15 @@ pub struct Summary {
     pub stopped: Option<Stop>,
     /// The counts of the seeds that a ledger has as passed, and that did not run again.
     pub(super) skipped: Tally,
-    pub(crate) causes: Causes,
+    pub(crate) groups: FailureGroups,
 }
 
-/// The most causes that a message lists.
-const LISTED_CAUSES_MAX: usize = 5;
+/// The most groups that a message lists.
+const LISTED_GROUPS_MAX: usize = 5;
 
 impl Summary {
     pub(crate) fn new(about: About, wanted: u64) -> Self {
-        Self { causes: Causes::of(about.tested), about, wanted, ..Self::default() }
+        Self { groups: FailureGroups::of(about.tested), about, wanted, ..Self::default() }
     }
 
     /// Returns the summary of a complete search of `seeds` seeds, of which only the failures are known.
@@ -115,12 +115,12 @@ impl Summary {
         let mut summary = Self { seeds, ..Self::new(about, seeds) };
         for (seed, failures) in BTreeMap::from_iter(failed) {
             summary.record_failures(seed, &failures);
-            summary.causes.insert(seed, &failures);
+            summary.groups.insert(seed, &failures);
         }
         summary
     }
 
-    /// Adds the numbers and the failures of a seed, in any order. The causes follow when the seed is reported.
+    /// Adds the numbers and the failures of a seed, in any order. The groups follow when the seed is reported.
     pub(super) fn add_outcome(&mut self, outcome: &Outcome) {
         self.seeds += 1;
         self.events += outcome.events;
@@ -134,7 +134,7 @@ impl Summary {
         let is_missing = self.stopped == Some(Stop::Interrupted) && !self.failed.contains_key(&outcome.seed);
         if is_missing && outcome.broken.iter().any(Failure::is_violation) {
             self.add_outcome(outcome);
-            self.causes.insert(outcome.seed, &outcome.broken);
+            self.groups.insert(outcome.seed, &outcome.broken);
             self.stopped = self.stopped.filter(|_| self.seeds < self.wanted);
         }
     }
@@ -224,29 +224,29 @@ impl Summary {
         Some(*seed)
     }
 
-    /// Returns the different causes of the failures, each with its shortest run. The commonest one comes first.
+    /// Returns the different groups of the failures, each with its shortest run. The commonest one comes first.
     #[must_use]
-    pub fn causes_by_frequency(&self) -> Vec<&Cause> {
+    pub fn groups_by_frequency(&self) -> Vec<&FailureGroup> {
         // The user cannot fix a library's bug, and an undecided property is no violation. So they come last, however
         // common they are.
-        let mut causes = self.causes();
-        causes.shared_sort_by_key(|cause| {
-            (!cause.first.is_violation(), cause.first.library_bug.is_some(), Reverse(cause.seeds))
+        let mut groups = self.causes();
+        groups.shared_sort_by_key(|group| {
+            (!group.first.is_violation(), group.first.library_bug.is_some(), Reverse(group.seeds))
         });
-        causes
+        groups
     }
 
-    /// Returns the different causes of the failures. One bug usually fails many seeds. The cause with the shortest run
+    /// Returns the different groups of the failures. One bug usually fails many seeds. The group with the shortest run
     /// comes first, as in JSON.
     #[must_use]
-    pub fn causes(&self) -> Vec<&Cause> {
-        self.causes.shortest_first()
+    pub fn causes(&self) -> Vec<&FailureGroup> {
+        self.groups.shortest_first()
     }
 
     /// Returns the message with which a `#[test]` fails, or `None` if it passes.
     pub(crate) fn failure_message(&self) -> Option<String> {
         let mut lines = Vec::new();
-        if let Some(Cause { seed, .. }) = self.causes_by_frequency().first() {
+        if let Some(FailureGroup { seed, .. }) = self.groups_by_frequency().first() {
             lines.push(format!("{self}\nto reproduce it: {SEED}={seed} and the same test, with --nocapture"));
         } else if !self.is_well() && !self.is_empty_shard() {
             // An empty shard is no failure: all searches of a test suite use the same number of shards, even those
@@ -278,20 +278,20 @@ impl Summary {
         Ok(())
     }
 
-    /// Writes the shortest run of a cause: its failure, those that followed from it, and the command that repeats it.
-    fn write_cause(&self, f: &mut fmt::Formatter<'_>, cause: &Cause) -> fmt::Result {
-        let seed = cause.seed;
-        let is_consequence = |failure: &&Failure| cause.later.contains_key(failure.name()) && **failure != cause.first;
+    /// Writes the shortest run of a group: its failure, those that followed from it, and the command that repeats it.
+    fn write_group(&self, f: &mut fmt::Formatter<'_>, group: &FailureGroup) -> fmt::Result {
+        let seed = group.seed;
+        let is_consequence = |failure: &&Failure| group.later.contains_key(failure.name()) && **failure != group.first;
         let consequences = self.failed[&seed].iter().filter(is_consequence);
-        for failure in std::iter::once(&cause.first).chain(consequences) {
+        for failure in std::iter::once(&group.first).chain(consequences) {
             write!(f, "\n  seed {seed}: {}", self.about.tested.describe(failure))?;
         }
 
         if let Some(command) = self.about.reproduction_command(seed) {
             write!(f, "\n    {command}")?;
         }
-        if cause.seeds > 1 {
-            write!(f, "\n  and {} more seeds in the same way", cause.seeds - 1)?;
+        if group.seeds > 1 {
+            write!(f, "\n  and {} more seeds in the same way", group.seeds - 1)?;
         }
         Ok(())
     }
@@ -299,17 +299,17 @@ impl Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let causes = self.causes_by_frequency();
-        if causes.is_empty() {
+        let groups = self.groups_by_frequency();
+        if groups.is_empty() {
             return self.write_without_failures(f);
         }
 
         write!(f, "{} of {} seeds of {} failed:", self.failed.len(), self.seeds, self.about.name)?;
-        for cause in causes.iter().take(LISTED_CAUSES_MAX) {
-            self.write_cause(f, cause)?;
+        for group in groups.iter().take(LISTED_GROUPS_MAX) {
+            self.write_group(f, group)?;
         }
-        if causes.len() > LISTED_CAUSES_MAX {
-            write!(f, "\n  and {} more causes", causes.len() - LISTED_CAUSES_MAX)?;
+        if groups.len() > LISTED_GROUPS_MAX {
+            write!(f, "\n  and {} more causes", groups.len() - LISTED_GROUPS_MAX)?;
         }
 
         if let Some(acceptance) = Acceptance::of(self.failed.values().flatten()) {

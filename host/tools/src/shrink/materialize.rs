@@ -25,7 +25,7 @@ pub fn materialized(plan: &Plan) -> Plan {
 }
 
 /// Does the same as [`materialized`], but also handles random faults that wait for the cluster's setup, or for a
-/// *fact*: a condition on the cluster's state.
+/// *condition*: a statement on the cluster's state.
 pub(crate) fn materialize_run<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Plan, Abort> {
     let scenario = &header.plan.scenario;
     if scenario.faults.once.is_none() && scenario.setup_machine().is_none() {
@@ -80,8 +80,8 @@ fn remaining_faults(scenario: &Scenario, delay: Micros) -> Faults {
     let unsafe_replace = scenario.faults.unsafe_replace && scenario.has_large_steps();
 
     // Failpoints and the client's `admin` requests stay random, so they still need the window `from..until`. The new
-    // plan no longer waits for a fact, so the window moves by the delay. A plan with a setup still waits for that, so
-    // its window stays. An `until` of 0 means the end of the run.
+    // plan no longer waits for a condition, so the window moves by the delay. A plan with a setup still waits for that,
+    // so its window stays. An `until` of 0 means the end of the run.
     let shift = if scenario.setup.is_some() { 0 } else { delay };
     let from = Span(from.0 + shift);
     let until = if until.0 == 0 { until } else { Span(until.0 + shift) };

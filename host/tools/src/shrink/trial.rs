@@ -14,7 +14,7 @@ use crate::trials::{IsDropped, Runner};
 use raftbox_check::{Breach, BreachKind, Caveat, Ruling};
 use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
-use raftbox_scenario::judgement::{CauseKey, Known};
+use raftbox_scenario::judgement::{GroupKey, Known};
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::simulation::{Record, Simulation};
@@ -29,8 +29,8 @@ pub(crate) const GRACE_PERIOD: Micros = 2_000_000;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct WantedViolation {
     pub(crate) property: Option<String>,
-    /// Its cause. Programs end for many reasons, which all violate one property.
-    pub(crate) cause: Option<CauseKey>,
+    /// Its group. Programs end for many reasons, which all violate one property.
+    pub(crate) group: Option<GroupKey>,
     /// The violations to pass over, because the scenario accepts them.
     pub(crate) known: Vec<Known>,
     /// The virtual time by which the run must show it.
@@ -64,16 +64,16 @@ impl TrialEnd {
 impl WantedViolation {
     /// Looks for the same violation in other runs.
     pub(crate) fn like(breach: &Breach) -> Self {
-        let cause = match breach.kind {
-            BreachKind::Exit { .. } => Some(CauseKey::of(breach)),
+        let group = match breach.kind {
+            BreachKind::Exit { .. } => Some(GroupKey::of(breach)),
             _ => None,
         };
-        Self { property: Some(breach.property.to_string()), cause, ..Self::default() }
+        Self { property: Some(breach.property.to_string()), group, ..Self::default() }
     }
 
     fn matches(&self, breach: &Breach) -> bool {
         self.property.as_ref().is_none_or(|property| *property == breach.property)
-            && self.cause.as_ref().is_none_or(|cause| *cause == CauseKey::of(breach))
+            && self.group.as_ref().is_none_or(|group| *group == GroupKey::of(breach))
             && !self.known.iter().any(|known| known.is(breach))
             && self.allows_caveats_of(breach)
     }

@@ -28,8 +28,8 @@ use raftbox_explain::view::outlook::Outlook;
 use raftbox_explain::view::picture::Picture;
 use raftbox_explain::view::{Recording, View};
 use raftbox_scenario::builds::is_module;
+use raftbox_scenario::condition::Condition;
 use raftbox_scenario::expectation::Expectations;
-use raftbox_scenario::fact::Fact;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::engine::{Abort, Engine as _, Node};
 use raftbox_sim::scheduler::script::{Origin, Remark};
@@ -405,15 +405,15 @@ impl Session {
     /// Whether the user has changed a run of `scenario`, and it has the required result.
     ///
     /// `violates` names a property that must be violated, and `fact` a condition that must hold at the end.
-    pub(crate) fn meets_challenge(&self, scenario: &str, violates: Option<&str>, fact: Option<&str>) -> bool {
+    pub(crate) fn meets_challenge(&self, scenario: &str, violates: Option<&str>, condition: Option<&str>) -> bool {
         let plan = &self.header.plan;
         let is_known = self.is_complete || self.is_endless();
         if !is_known || plan.interventions.is_empty() || !self.is_scenario(scenario) {
             return false;
         }
 
-        let fact_holds = fact.is_none_or(|fact| self.holds_at_end(fact) == Some(true));
-        fact_holds && violates.is_none_or(|property| is_violated(&self.rulings(), property))
+        let condition_holds = condition.is_none_or(|condition| self.holds_at_end(condition) == Some(true));
+        condition_holds && violates.is_none_or(|property| is_violated(&self.rulings(), property))
     }
 
     /// Whether the run is so long that its clients keep writing for as long as anybody watches.
@@ -437,13 +437,13 @@ impl Session {
     }
 
     /// Whether a condition, such as "a leader is known", holds at the end of the run. `None` if that is unknown.
-    fn holds_at_end(&self, fact: &str) -> Option<bool> {
-        let fact = fact.parse::<Fact>().ok()?;
-        let facts = self.simulation()?.facts()?;
+    fn holds_at_end(&self, condition: &str) -> Option<bool> {
+        let condition = condition.parse::<Condition>().ok()?;
+        let quantities = self.simulation()?.quantities()?;
         if !self.is_complete {
             return None;
         }
-        let (_, holds) = fact.ask(facts);
+        let (_, holds) = condition.ask(quantities);
         Some(holds)
     }
 

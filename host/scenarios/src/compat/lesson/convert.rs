@@ -58,7 +58,7 @@ impl From<&Focus> for FigureParts {
 
 fn convert_goal(goal: Goal, scenario: &str) -> Task {
     let run = goal.scenario(scenario);
-    Task { run, from: 0, by: goal.by, what: goal.what, violates: goal.violates, fact: goal.fact }
+    Task { run, from: 0, by: goal.by, what: goal.what, violates: goal.violates, condition: goal.condition }
 }
 
 fn convert_steps(LessonFile { lesson, scenario, scenes, .. }: &LessonFile) -> Vec<Beat> {
@@ -101,9 +101,9 @@ fn convert_steps(LessonFile { lesson, scenario, scenes, .. }: &LessonFile) -> Ve
         }
 
         // A step without a closing sentence says its whole text.
-        if let Some(Says(sentence, fact)) = &step.says {
+        if let Some(Says(sentence, condition)) = &step.says {
             beat.say.clone_from(sentence);
-            beat.holds = vec![fact.clone()];
+            beat.holds = vec![condition.clone()];
         } else {
             beat.say = std::mem::take(&mut beat.more);
         }

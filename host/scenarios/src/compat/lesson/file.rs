@@ -73,7 +73,7 @@ impl LessonFile {
             self.check_question(index).map_err(|mistake| mistake.in_table(format!("question.{index}")))?;
         }
         match goal {
-            Some(goal) if goal.violates.is_some() == goal.fact.is_some() => {
+            Some(goal) if goal.violates.is_some() == goal.condition.is_some() => {
                 wrong_key("goal", "a goal needs either `violates` or `fact`")
             }
             _ => Ok(()),

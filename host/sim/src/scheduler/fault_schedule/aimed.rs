@@ -9,14 +9,14 @@
 //! | `after` | the moment after a server prints a line |
 //!
 //! Each fault becomes a few *steps*, like those that a person writes in a scenario. The last two kinds wait for a
-//! *fact*, a condition on the run. A step starts to wait for its fact when the previous step has run. So these faults
-//! begin with an extra step at their drawn time, which normally does nothing.
+//! *condition*, a statement on the run. A step starts to wait for its condition when the previous step has run. So
+//! these faults begin with an extra step at their drawn time, which normally does nothing.
 
 use super::schedule::{HALF, Schedule, heal_all_links, only, random_crash_point, random_index};
 use raftbox_event::draw::Draw;
 use raftbox_event::units::Span;
 use raftbox_event::{Micros, NodeId};
-use raftbox_scenario::fact::Fact;
+use raftbox_scenario::condition::Condition;
 use raftbox_scenario::step::{Act, Target, When};
 use raftbox_scenario::{AfterLines, FaultKind, Recurring};
 
@@ -123,7 +123,7 @@ impl Schedule<'_> {
         }
         let start_waiting = Act::Heal(only(node), only(node));
         self.act_at(at, start_waiting);
-        self.add_step(When::Once(Fact::of_rare_moment(node)), Act::Crash(Target::Node(node), None));
+        self.add_step(When::Once(Condition::of_rare_moment(node)), Act::Crash(Target::Node(node), None));
         self.add_step(When::Then(Span(downtime)), Act::Restart(Target::Node(node), None));
     }
 

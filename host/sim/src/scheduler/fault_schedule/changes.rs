@@ -11,7 +11,7 @@ use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::{Ratio, Span};
 use raftbox_event::{Change, Micros, NodeId, Standing};
 use raftbox_observe::members::NodeSet;
-use raftbox_scenario::fact::Fact;
+use raftbox_scenario::condition::Condition;
 use raftbox_scenario::step::{Act, Ask, Target, Task, When};
 use raftbox_scenario::{FaultKind, Operator, Replacement, Scenario};
 
@@ -91,7 +91,7 @@ impl Schedule<'_> {
         // In half of the cuts, one follower stays on the leader's side.
         let companions = draw.below(2).try_into().expect("it is small");
         // The membership of a server is "unknown" while the outcome of its change is open.
-        let once_change_starts = When::Once(Fact::of_membership(node, "unknown"));
+        let once_change_starts = When::Once(Condition::of_membership(node, "unknown"));
         self.add_step(once_change_starts, Act::Isolate(Target::Leader, companions));
         self.add_step(When::Then(Span(draw.within(spec.lasts.range()))), heal_all_links());
     }

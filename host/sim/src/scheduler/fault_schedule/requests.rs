@@ -9,7 +9,7 @@ use raftbox_event::draw::Draw;
 use raftbox_event::units::Span;
 use raftbox_event::{ClientId, Micros, NodeId, Standing};
 use raftbox_scenario::FaultKind;
-use raftbox_scenario::fact::Fact;
+use raftbox_scenario::condition::Condition;
 use raftbox_scenario::step::{Act, Ask, Damage, Question, Target, When};
 use std::collections::BTreeSet;
 
@@ -77,7 +77,7 @@ impl Schedule<'_> {
     fn add_replacement(&mut self, node: NodeId, start: When, downtime: Span, draw: &mut Draw) {
         let target = Target::Node(node);
         let make = |standing| membership_change(&[(node, standing)]);
-        let once_membership_is = |membership: &str| When::Once(Fact::of_membership(node, membership));
+        let once_membership_is = |membership: &str| When::Once(Condition::of_membership(node, membership));
 
         // The disk may only be wiped once the removal is committed, or committed entries lose a copy.
         self.add_request(start, make(Standing::Removed), None, draw);

@@ -67,7 +67,7 @@ pub(super) struct MoveQueue {
 
 impl MoveQueue {
     pub(super) fn new(scenario: &Scenario) -> Self {
-        // An `until` of 0 means no limit. If the faults wait for a fact or a setup, their end is not known yet.
+        // An `until` of 0 means no limit. If the faults wait for a condition or a setup, their end is not known yet.
         let until = scenario.faults.until.0;
         let waits_for_fact = scenario.faults.once.is_some() || scenario.setup.is_some();
         Self {

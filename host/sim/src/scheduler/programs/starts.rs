@@ -1,8 +1,8 @@
 //! Decides when programs start, and what follows their exits.
 //!
-//! Each server and each client has its own machine. A scenario can make a machine wait for a time or for a *fact*, a
-//! condition such as a printed line. It can have a *setup*: a client that must succeed before the other clients start.
-//! It can also restart a server that exits, as a service manager does.
+//! Each server and each client has its own machine. A scenario can make a machine wait for a time or for a *condition*,
+//! a condition such as a printed line. It can have a *setup*: a client that must succeed before the other clients
+//! start. It can also restart a server that exits, as a service manager does.
 //!
 //! The run may end when its last client has exited, or when the setup has failed.
 
@@ -14,7 +14,7 @@ use raftbox_check::programs::STABLE;
 use raftbox_event::{Micros, NodeId, is_client};
 use raftbox_observe::Observed;
 use raftbox_scenario::Scenario;
-use raftbox_scenario::fact::Facts;
+use raftbox_scenario::condition::Quantities;
 use raftbox_scenario::step::When;
 
 /// A machine whose first boot is not scheduled yet.
@@ -25,14 +25,14 @@ struct WaitingMachine {
 }
 
 impl WaitingMachine {
-    /// Returns the time of its boot, or `None` if it still waits for the setup or for its fact.
-    fn boot_time(&self, now: Micros, pending_setup: Option<NodeId>, facts: &Facts) -> Option<Micros> {
+    /// Returns the time of its boot, or `None` if it still waits for the setup or for its condition.
+    fn boot_time(&self, now: Micros, pending_setup: Option<NodeId>, quantities: &Quantities) -> Option<Micros> {
         if is_client(self.node) && pending_setup.is_some_and(|setup| setup != self.node) {
             return None;
         }
         match &self.condition {
-            Some(When::Once(fact)) => {
-                let (_, is_true) = fact.ask(facts);
+            Some(When::Once(condition)) => {
+                let (_, is_true) = condition.ask(quantities);
                 if is_true { Some(now) } else { None }
             }
             Some(When::At(at)) => Some(at.0.max(now)),
@@ -44,9 +44,9 @@ impl WaitingMachine {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Starts {
     waiting: Vec<WaitingMachine>,
-    /// The facts, while a machine waits. `StepList` has facts too, but it stops updating them when the time for faults
-    /// ends.
-    facts: Option<Box<Facts>>,
+    /// The conditions, while a machine waits. `StepList` has conditions too, but it stops updating them when the time
+    /// for faults ends.
+    quantities: Option<Box<Quantities>>,
     /// The machine of the setup, until that has succeeded.
     pending_setup: Option<NodeId>,
 
@@ -66,16 +66,16 @@ impl Starts {
     pub(super) fn new(scenario: &Scenario) -> Self {
         let machines = scenario.machines().filter(|node| Some(*node) != scenario.operator_machine());
         let waiting = Vec::from_iter(machines.map(|node| WaitingMachine { node, condition: scenario.start_of(node) }));
-        let awaited_facts = waiting.iter().filter_map(|machine| match &machine.condition {
-            Some(When::Once(fact)) => Some(fact),
+        let awaited_conditions = waiting.iter().filter_map(|machine| match &machine.condition {
+            Some(When::Once(condition)) => Some(condition),
             _ => None,
         });
-        let facts = Facts::new(scenario.nodes).reading(awaited_facts).with_logs(Some(scenario.logs()));
+        let quantities = Quantities::new(scenario.nodes).reading(awaited_conditions).with_logs(Some(scenario.logs()));
         let restart_delays = (1..=scenario.nodes).filter_map(|node| Some((node, scenario.restart_of(node)?.0)));
 
         Self {
             waiting,
-            facts: Some(Box::new(facts)),
+            quantities: Some(Box::new(quantities)),
             pending_setup: scenario.setup_machine(),
             restart_delays: restart_delays.collect(),
             restarts_proven_at: 0,
@@ -100,9 +100,9 @@ impl Starts {
 
     /// Schedules the boots of the machines that need not wait any more.
     pub(super) fn schedule_ready_machines(&mut self, now: Micros, timeline: &mut Timeline) {
-        let Some(facts) = &self.facts else { return };
+        let Some(quantities) = &self.quantities else { return };
         self.waiting.retain(|machine| {
-            let boot_time = machine.boot_time(now, self.pending_setup, facts);
+            let boot_time = machine.boot_time(now, self.pending_setup, quantities);
             if let Some(at) = boot_time {
                 timeline.schedule(at, Item::Boot(machine.node));
             }
@@ -110,14 +110,14 @@ impl Starts {
         });
 
         if self.waiting.is_empty() {
-            self.facts = None;
+            self.quantities = None;
         }
     }
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>, targets: Targets, timeline: &mut Timeline) {
-        let Some(facts) = &mut self.facts else { return };
-        facts.observe(observed);
-        facts.decide(facts.elected().unwrap_or(targets.leader), targets.crashed);
+        let Some(quantities) = &mut self.quantities else { return };
+        quantities.observe(observed);
+        quantities.decide(quantities.elected().unwrap_or(targets.leader), targets.crashed);
         self.schedule_ready_machines(observed.at, timeline);
     }
 

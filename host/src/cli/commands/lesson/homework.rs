@@ -1,10 +1,10 @@
 //! `lesson --check`: checks which of the students' links solve their challenge.
 //!
-//! A link has a student's moves, but no result that could be trusted. So each one runs again here, and
+//! A link has a student's actions, but no result that could be trusted. So each one runs again here, and
 //! `raftbox_teaching::challenge` judges that run, as it does in the page.
 //!
-//! The *page* is raftbox's web application. A *challenge* is a task in the page, and a *move* is an action of the
-//! student there, such as a crash of a node. A *plan* is a scenario with its seed and those moves.
+//! The *page* is raftbox's web application. A *challenge* is a task in the page, and an *action* is a step of the
+//! student there, such as a crash of a node. A *plan* is a scenario with its seed and those actions.
 
 use crate::Error;
 use crate::cli::arguments::output_options::Format;
@@ -134,7 +134,7 @@ impl Checker<'_> {
         let rulings = self.run(&written, &guests)?;
         let mut row = row.with_verdict(attempt.verdict(&rulings));
 
-        // Another version of the nodes can turn the same moves into a different run, which would not be the student's
+        // Another version of the nodes can turn the same actions into a different run, which would not be the student's
         // mistake.
         if !row.ok && !guests.sha256().first().is_some_and(|guest| written.link.is_by(guest)) {
             row.message += "; another version of raftbox made this link, so check it with that version";

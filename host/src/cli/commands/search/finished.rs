@@ -1,6 +1,6 @@
 //! The work after the seeds of a search have run: it explains the failures, shrinks them, and writes the files.
 //!
-//! A *cause* is a group of failures that differ only in details. Its *account* lists the few events that led to it, and
+//! A *group* has failures that differ only in details. Its *account* lists the few events that led to it, and
 //! its *trials* are further runs that find the faults which it needs. A [`Header`] has all that determines a run.
 //!
 //! A *walk* is a run of random large steps, as in `hunt deep`. One failing walk is shrunk without being asked for,
@@ -72,10 +72,10 @@ impl FinishedSearch<'_> {
             }
             run.accounts.clone()
         } else if walk.is_some() && request.is_brief() {
-            // The short text prints the causes together with the walk.
+            // The short text prints the groups together with the walk.
             Vec::new()
         } else {
-            self.explain_causes(explainer, out)?
+            self.explain_groups(explainer, out)?
         };
         if is_text
             && summary.first().is_some()
@@ -141,7 +141,7 @@ impl FinishedSearch<'_> {
 
     /// Returns the walk that is shrunk without being asked for.
     fn walk_to_shrink(&self) -> Option<FailingWalk<'_>> {
-        // The short text shows either the account of a cause or its shrunk steps, and `--likelihood` needs the account.
+        // The short text shows either the account of a group or its shrunk steps, and `--likelihood` needs the account.
         let needs_account = self.request.questions.likelihood && self.request.is_brief();
         if self.is_aborted || needs_account || self.request.shrink.is_some() || interrupts::received().is_some() {
             return None;
@@ -173,8 +173,8 @@ impl FinishedSearch<'_> {
         Ok(shrunk_run.map(|run| run.into_example(built)))
     }
 
-    /// Prints the causes, and returns their accounts. JSON and the verbose text also get the verdict here.
-    fn explain_causes(&self, explainer: &mut Explainer<'_>, out: &mut dyn Write) -> Result<Vec<SeedAccount>, Error> {
+    /// Prints the groups, and returns their accounts. JSON and the verbose text also get the verdict here.
+    fn explain_groups(&self, explainer: &mut Explainer<'_>, out: &mut dyn Write) -> Result<Vec<SeedAccount>, Error> {
         let Self { request, built, summary, printer, .. } = *self;
         let questions = request.questions;
 
@@ -182,7 +182,7 @@ impl FinishedSearch<'_> {
         let wants_accounts = !self.is_aborted && (explains_by_default || questions.likelihood);
         if !wants_accounts {
             if request.is_brief() {
-                text::search::print_causes(printer, &summary.causes_by_frequency(), out)?;
+                text::search::print_groups(printer, &summary.groups_by_frequency(), out)?;
             } else {
                 search::print_summary(printer, summary, out)?;
             }
@@ -190,7 +190,7 @@ impl FinishedSearch<'_> {
         }
 
         if request.is_brief() {
-            explain_causes_briefly(printer, built, summary, questions, explainer, out)
+            explain_groups_briefly(printer, built, summary, questions, explainer, out)
         } else if request.is_text() {
             // The accounts need further runs, and the verdict must not wait for them.
             text::search::print_full_result(printer, summary, "", out)?;
@@ -232,14 +232,14 @@ impl FinishedSearch<'_> {
         {
             *accounts = explainer.explain_search(built, summary, request.questions, &mut io::sink())?;
         }
-        let cause_count = accounts.len();
+        let group_count = accounts.len();
 
-        // The page of `--html` has the first failing seed, which need not be the shortest run of its cause. So that
+        // The page of `--html` has the first failing seed, which need not be the shortest run of its group. So that
         // seed can need one more account, which the report leaves out. A walk's page has the shrunk run.
         if let Some(seed) = summary.first()
             && let Some(failures) = summary.failed.get(&seed)
             && request.paths.html.is_some()
-            && (cause_count == 0 || self.failing_walk().is_none())
+            && (group_count == 0 || self.failing_walk().is_none())
             && let Some(breach) = first_breach(failures)
             && !accounts.iter().any(|account| account.seed == seed && account.event == breach.event)
         {
@@ -249,9 +249,9 @@ impl FinishedSearch<'_> {
         *accounts = bug_report::with_commands_and_code(request.bug_report, accounts, built, &|seed| {
             summary.about.reproduction_command(seed)
         });
-        let cause_accounts = accounts[..cause_count].iter().map(|seed_account| &seed_account.account);
+        let group_accounts = accounts[..group_count].iter().map(|seed_account| &seed_account.account);
         let secrets = &request.execution.reports.batch.secrets();
-        bug_report::write(request.bug_report, cause_accounts, secrets, &mut output_if(request.is_text(), out))
+        bug_report::write(request.bug_report, group_accounts, secrets, &mut output_if(request.is_text(), out))
     }
 
     /// Prints the annotations, and adds the accounts to the JUnit report.
@@ -262,7 +262,7 @@ impl FinishedSearch<'_> {
             annotation::print(
                 summary,
                 &reports.batch.secrets(),
-                &|cause| Location::in_cluster(cause, accounts, built),
+                &|group| Location::in_cluster(group, accounts, built),
                 err,
             )?;
         }
@@ -338,7 +338,7 @@ impl FinishedSearch<'_> {
         {
             let last_failure = LastFailure { kept_file: self.built.kept_file(), ..last_failure };
             self.request.execution.reports.batch.add_failure(&last_failure);
-            let seed_among_several = (self.summary.causes_by_frequency().len() > 1).then_some(seed);
+            let seed_among_several = (self.summary.groups_by_frequency().len() > 1).then_some(seed);
             work::last_failure::remember_one_of(
                 &last_failure,
                 seed_among_several,
@@ -359,8 +359,8 @@ pub(crate) fn inherited_variables(built: &Built) -> Option<String> {
     if names.is_empty() { None } else { Some(names) }
 }
 
-/// Prints all causes, and returns the accounts of the commonest ones. The trials take longest, so they come last.
-fn explain_causes_briefly(
+/// Prints all groups, and returns the accounts of the commonest ones. The trials take longest, so they come last.
+fn explain_groups_briefly(
     printer: &SearchPrinter<'_>,
     built: &Built,
     summary: &Summary,
@@ -370,15 +370,15 @@ fn explain_causes_briefly(
 ) -> Result<Vec<SeedAccount>, Error> {
     let environment = printer.environment;
     let cases = cases_of_search(built, summary, questions);
-    let all_causes = summary.causes_by_frequency();
+    let all_groups = summary.groups_by_frequency();
 
     let mut accounts = Vec::new();
-    for cause in &all_causes {
-        let Some(case) = cases.iter().find(|case| case.has_cause(cause)) else {
-            text::search::print_cause_without_account(printer, cause, out)?;
+    for group in &all_groups {
+        let Some(case) = cases.iter().find(|case| case.has_group(group)) else {
+            text::search::print_group_without_account(printer, group, out)?;
             continue;
         };
-        let heading_height = text::search::print_heading_of_account(printer, cause, out)?;
+        let heading_height = text::search::print_heading_of_account(printer, group, out)?;
 
         if interrupts::received().is_none()
             && let Some(seed_account) = explainer.build_account(case)?
@@ -390,7 +390,7 @@ fn explain_causes_briefly(
 
     for (seed_account, case) in &mut accounts {
         explainer.run_trials(seed_account, case)?;
-        text::causes::print_trials(seed_account, all_causes.len() == 1, environment, out)?;
+        text::groups::print_trials(seed_account, all_groups.len() == 1, environment, out)?;
     }
     Ok(accounts.into_iter().map(|(seed_account, _)| seed_account).collect())
 }

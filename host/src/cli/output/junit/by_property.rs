@@ -6,7 +6,7 @@
 use super::cases::{FailedCase, FailuresBySeed, cases_without_failures, group_failures, test_suite};
 use crate::Summary;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
-use raftbox_tools::hunt::causes::Tested;
+use raftbox_tools::hunt::groups::Tested;
 use raftbox_tools::masking::Secrets;
 use std::ops::Range;
 

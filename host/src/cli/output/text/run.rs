@@ -1,13 +1,13 @@
-//! Prints one seed: its story, its causes of failure, the limits of its result, and its verdict.
+//! Prints one seed: its story, its groups of failures, the limits of its result, and its verdict.
 //!
-//! The *story* has the main events of the run in sentences. A *cause* is a group of failures that differ only in
+//! The *story* has the main events of the run in sentences. A *group* has failures that differ only in
 //! details. Its *account* lists the few events that led to it, and its *trials* are further runs with fewer faults. The
 //! *limits* name all that the run has not tested.
 //!
-//! The short text should fit [`FAILURE_LINES`]. The limits and the causes take their lines first, and the story gets
+//! The short text should fit [`FAILURE_LINES`]. The limits and the groups take their lines first, and the story gets
 //! the rest.
 
-use super::causes::{self, TRIAL_LINES};
+use super::groups::{self, TRIAL_LINES};
 use super::{node_table, properties, story};
 use crate::cli::arguments::output_options::OutputOptions;
 use crate::cli::output::paint::{FAINT, wrap};
@@ -21,7 +21,7 @@ use crate::{Error, Summary};
 use raftbox_check::{TRAP, is_seen_by_clients};
 use raftbox_event::printable;
 use raftbox_scenario::judgement::{EXPECTATION, Failure, first_breach};
-use raftbox_tools::hunt::causes::{Cause, Tested};
+use raftbox_tools::hunt::groups::{FailureGroup, Tested};
 use raftbox_tools::search::{About, Conclusion};
 use std::io::{self, Write};
 
@@ -37,39 +37,39 @@ pub(crate) fn print_replay(
 ) -> Result<(), Error> {
     if !report.failures().is_empty() {
         let trials_follow = false;
-        print_story_and_causes(report, accounts, trials_follow, environment, out)?;
+        print_story_and_groups(report, accounts, trials_follow, environment, out)?;
     }
     print_limits(report, environment, out)
 }
 
-/// Prints the story and the causes. After a violation, the story ends at that violation, and gets only the lines that
-/// the causes leave.
-pub(crate) fn print_story_and_causes(
+/// Prints the story and the groups. After a violation, the story ends at that violation, and gets only the lines that
+/// the groups leave.
+pub(crate) fn print_story_and_groups(
     report: &Report<'_>,
     accounts: &[SeedAccount],
     trials_follow: bool,
     environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
-    let frame_lines = causes::pace_lines(Tested::of(&report.header.plan.scenario)) + FRAME_LINES;
+    let frame_lines = groups::pace_lines(Tested::of(&report.header.plan.scenario)) + FRAME_LINES;
     let free_lines =
         FAILURE_LINES.saturating_sub(frame_lines + TRIAL_LINES + short_limits(report, environment)?.height());
 
     let mut screens = Vec::new();
-    for cause in causes_of(report) {
+    for group in groups_of(report) {
         let seed_account =
-            accounts.iter().find(|seed_account| cause.first.breach.as_ref() == Some(&seed_account.account.breach));
+            accounts.iter().find(|seed_account| group.first.breach.as_ref() == Some(&seed_account.account.breach));
         let message = match seed_account {
-            Some(_) => causes::message_above_account(&cause.first),
-            None => causes::message(&cause.first),
+            Some(_) => groups::message_above_account(&group.first),
+            None => groups::message(&group.first),
         };
         let mut heading = Screen::new(environment.width, Verbosity::Short);
         heading.add("\n".into());
-        causes::add_heading(&mut heading, &cause, &message);
+        groups::add_heading(&mut heading, &group, &message);
         let height = free_lines.saturating_sub(heading.height());
         screens.push(heading);
         if let Some(seed_account) = seed_account {
-            screens.push(causes::account(seed_account, height, trials_follow, environment));
+            screens.push(groups::account(seed_account, height, trials_follow, environment));
         }
     }
 
@@ -95,18 +95,18 @@ pub(crate) fn print_story_and_causes(
     Ok(())
 }
 
-/// Returns the causes of a run, the earliest first, and a library's bugs last. An unmet expectation has its own line
+/// Returns the groups of a run, the earliest first, and a library's bugs last. An unmet expectation has its own line
 /// among the limits.
-pub(crate) fn causes_of(report: &Report<'_>) -> Vec<Cause> {
+pub(crate) fn groups_of(report: &Report<'_>) -> Vec<FailureGroup> {
     let plan = &report.header.plan;
     let mut failures = report.failures();
     failures.retain(|failure| failure.property != EXPECTATION);
 
     let about = About { tested: Tested::of(&plan.scenario), ..About::default() };
-    Summary::from_failures(about, 1, [(plan.seed, failures)]).causes_by_frequency().into_iter().cloned().collect()
+    Summary::from_failures(about, 1, [(plan.seed, failures)]).groups_by_frequency().into_iter().cloned().collect()
 }
 
-/// Prints the short text between the causes and the digest.
+/// Prints the short text between the groups and the digest.
 pub(crate) fn print_limits(report: &Report<'_>, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
     Ok(short_limits(report, environment)?.print(out)?)
 }
@@ -132,13 +132,13 @@ pub(crate) fn print_full_result(
 
     let mut screen = Screen::new(environment.width, Verbosity::Full);
     screen.add("\n".into());
-    let causes = causes_of(report);
-    for cause in &causes {
-        causes::add_heading(&mut screen, cause, &causes::message(&cause.first));
+    let groups = groups_of(report);
+    for group in &groups {
+        groups::add_heading(&mut screen, group, &groups::message(&group.first));
     }
     for failure in report.failures() {
-        if causes.iter().all(|cause| cause.first != failure) && matters_on_its_own(report, &failure) {
-            causes::add_failure(&mut screen, &failure, &causes::message(&failure));
+        if groups.iter().all(|group| group.first != failure) && matters_on_its_own(report, &failure) {
+            groups::add_failure(&mut screen, &failure, &groups::message(&failure));
         }
     }
     properties::add_held(&mut screen, report);

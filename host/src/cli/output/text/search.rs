@@ -1,12 +1,12 @@
-//! Prints the result of a *search*, many seeds of the same code: its causes, limits and verdict.
+//! Prints the result of a *search*, many seeds of the same code: its groups, limits and verdict.
 //!
-//! A *cause* is a group of failures that differ only in details. Its *account* lists the few events that led to one of
+//! A *group* has failures that differ only in details. Its *account* lists the few events that led to one of
 //! them. The *scope* counts the requested faults and checks, and the *limits* name those that never happened.
 //!
 //! A *walk* is a run of random large steps, such as "S2 times out until it leads". A *kept file* is a regression test
 //! from `raftbox keep`.
 
-use super::causes::{self, TRIAL_LINES};
+use super::groups::{self, TRIAL_LINES};
 use super::{statistics, walk};
 use crate::Summary;
 use crate::cli::output::hints::{hint_if_no_notes, only_seed_note};
@@ -20,7 +20,7 @@ use crate::cli::results::conclusion::is_relevant_gap;
 use crate::cli::results::shrunk_run::{FailingWalk, ShrunkRun};
 use crate::cluster::Built;
 use raftbox_scenario::judgement::Failure;
-use raftbox_tools::hunt::causes::Cause;
+use raftbox_tools::hunt::groups::FailureGroup;
 use raftbox_tools::scope::{Scope, Topic};
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -47,50 +47,54 @@ pub(crate) fn print_failed_seed(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let mut screen = printer.screen();
-    let mut printed_causes = BTreeSet::new();
+    let mut printed_groups = BTreeSet::new();
     for failure in failures {
-        // Programs can exit several times in one run for the same cause.
-        let is_repetition = failure.exit.is_some() && !printed_causes.insert(&failure.cause);
+        // Programs can exit several times in one run in the same way.
+        let is_repetition = failure.exit.is_some() && !printed_groups.insert(&failure.group);
         if !is_repetition {
-            let message = causes::message_in_search(failure, printer);
-            causes::add_failure(&mut screen, failure, &format!("seed {seed}: {message}"));
+            let message = groups::message_in_search(failure, printer);
+            groups::add_failure(&mut screen, failure, &format!("seed {seed}: {message}"));
         }
     }
-    causes::add_command(&mut screen, seed, printer);
+    groups::add_command(&mut screen, seed, printer);
     screen.print(out)
 }
 
-/// Prints some causes without accounts.
-pub(crate) fn print_causes(printer: &SearchPrinter<'_>, causes: &[&Cause], out: &mut dyn Write) -> io::Result<()> {
-    for cause in causes {
-        let message = causes::message_in_search(&cause.first, printer);
-        causes::heading_in_search(cause, &message, printer).print(out)?;
+/// Prints some groups without accounts.
+pub(crate) fn print_groups(
+    printer: &SearchPrinter<'_>,
+    groups: &[&FailureGroup],
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    for group in groups {
+        let message = groups::message_in_search(&group.first, printer);
+        groups::heading_in_search(group, &message, printer).print(out)?;
     }
     Ok(())
 }
 
-/// Returns the lines that the rest of the output leaves for a cause.
-fn lines_for_cause(printer: &SearchPrinter<'_>, summary: &Summary) -> usize {
-    let above = causes::pace_lines(printer.about.tested) + TITLE_LINES;
+/// Returns the lines that the rest of the output leaves for a group.
+fn lines_for_group(printer: &SearchPrinter<'_>, summary: &Summary) -> usize {
+    let above = groups::pace_lines(printer.about.tested) + TITLE_LINES;
     FAILURE_LINES.saturating_sub(above + ending(printer, summary, "").height() + NEXT_LINES)
 }
 
-/// Prints a cause that gets no account, among others that do.
-pub(crate) fn print_cause_without_account(
+/// Prints a group that gets no account, among others that do.
+pub(crate) fn print_group_without_account(
     printer: &SearchPrinter<'_>,
-    cause: &Cause,
+    group: &FailureGroup,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    causes::heading_in_search(cause, &causes::message(&cause.first), printer).print(out)
+    groups::heading_in_search(group, &groups::message(&group.first), printer).print(out)
 }
 
-/// Prints the heading of a cause whose account follows. Returns its height.
+/// Prints the heading of a group whose account follows. Returns its height.
 pub(crate) fn print_heading_of_account(
     printer: &SearchPrinter<'_>,
-    cause: &Cause,
+    group: &FailureGroup,
     out: &mut dyn Write,
 ) -> io::Result<usize> {
-    let heading = causes::heading_in_search(cause, &causes::message_above_account(&cause.first), printer);
+    let heading = groups::heading_in_search(group, &groups::message_above_account(&group.first), printer);
     heading.print(out)?;
     Ok(heading.height())
 }
@@ -104,14 +108,14 @@ pub(crate) fn print_account(
     heading_height: usize,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let height = lines_for_cause(printer, summary).saturating_sub(heading_height + TRIAL_LINES);
-    let is_only_cause = summary.causes_by_frequency().len() == 1;
-    causes::account(&causes::with_code(seed_account, built), height, is_only_cause, printer.environment).print(out)
+    let height = lines_for_group(printer, summary).saturating_sub(heading_height + TRIAL_LINES);
+    let is_only_group = summary.groups_by_frequency().len() == 1;
+    groups::account(&groups::with_code(seed_account, built), height, is_only_group, printer.environment).print(out)
 }
 
-/// Prints all causes of a search of walks. The cause of the shrunk walk comes first, with its steps.
+/// Prints all groups of a search of walks. The group of the shrunk walk comes first, with its steps.
 ///
-/// One bug often breaks several properties, so each further cause gets only two lines.
+/// One bug often breaks several properties, so each further group gets only two lines.
 pub(crate) fn print_walks(
     printer: &SearchPrinter<'_>,
     built: &Built,
@@ -121,25 +125,25 @@ pub(crate) fn print_walks(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let FailingWalk { seed, property } = failing_walk;
-    let all_causes = summary.causes_by_frequency();
+    let all_groups = summary.groups_by_frequency();
     let Some(shrunk_run) = shrunk_run else {
-        if let Some((first, others)) = all_causes.split_first() {
-            print_causes(printer, &[first], out)?;
-            causes::short_list(others, printer).print(out)?;
+        if let Some((first, others)) = all_groups.split_first() {
+            print_groups(printer, &[first], out)?;
+            groups::short_list(others, printer).print(out)?;
         }
         return Ok(());
     };
 
-    let is_cause_of_walk = |cause: &&Cause| cause.first.cause == summary.failed[&seed][0].cause;
-    let (own, others): (Vec<&Cause>, Vec<&Cause>) = all_causes.into_iter().partition(is_cause_of_walk);
-    for cause in own {
+    let is_group_of_walk = |group: &&FailureGroup| group.first.group == summary.failed[&seed][0].group;
+    let (own, others): (Vec<&FailureGroup>, Vec<&FailureGroup>) = all_groups.into_iter().partition(is_group_of_walk);
+    for group in own {
         // The steps end with the message of the shrunk run, so the heading needs none.
-        let heading = causes::heading_in_search(&Cause { seed, ..cause.clone() }, property, printer);
+        let heading = groups::heading_in_search(&FailureGroup { seed, ..group.clone() }, property, printer);
         heading.print(out)?;
-        let height = lines_for_cause(printer, summary).saturating_sub(heading.height());
+        let height = lines_for_group(printer, summary).saturating_sub(heading.height());
         walk::print(shrunk_run, built, height, printer, out)?;
     }
-    causes::short_list(&others, printer).print(out)
+    groups::short_list(&others, printer).print(out)
 }
 
 /// Prints the end of the short text: the limits and the verdict. `remark` is part of the verdict.
@@ -152,7 +156,7 @@ pub(crate) fn print_ending(
     ending(printer, summary, remark).print(out)
 }
 
-/// Returns the text of [`print_ending`]. Its height also decides how many lines the causes get.
+/// Returns the text of [`print_ending`]. Its height also decides how many lines the groups get.
 fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Screen {
     let scope = summary.scope();
     // Only the search of a kept file has a situation: the faults and settings under which its bug once appeared.
@@ -184,11 +188,11 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
         screen.add_optional(suggest_more_seeds(summary), Detail::Statistics);
     }
 
-    screen.fit(PASS_LINES - TITLE_LINES - causes::pace_lines(printer.about.tested));
+    screen.fit(PASS_LINES - TITLE_LINES - groups::pace_lines(printer.about.tested));
     screen
 }
 
-/// Prints the whole result for `--verbose`: the verdict, its limits and its causes. The accounts can follow.
+/// Prints the whole result for `--verbose`: the verdict, its limits and its groups. The accounts can follow.
 pub(crate) fn print_full_result(
     printer: &SearchPrinter<'_>,
     summary: &Summary,
@@ -217,24 +221,24 @@ pub(crate) fn print_full_result(
     out.flush()
 }
 
-/// Adds the causes below a list of all failed seeds, each with its shortest run.
+/// Adds the groups below a list of all failed seeds, each with its shortest run.
 fn add_shortest_runs(screen: &mut Screen, printer: &SearchPrinter<'_>, summary: &Summary) {
-    // If each cause has one seed, the causes would repeat that list.
-    let all_causes = summary.causes_by_frequency();
-    if all_causes.iter().all(|cause| cause.seeds == 1) {
+    // If each group has one seed, the groups would repeat that list.
+    let all_groups = summary.groups_by_frequency();
+    if all_groups.iter().all(|group| group.seeds == 1) {
         return;
     }
 
-    match all_causes.as_slice() {
-        [cause] if Some(cause.seed) == summary.first() => {
-            screen.add(format!("  They fail in the same way, and seed {} has the shortest run.\n", cause.seed));
+    match all_groups.as_slice() {
+        [group] if Some(group.seed) == summary.first() => {
+            screen.add(format!("  They fail in the same way, and seed {} has the shortest run.\n", group.seed));
             return;
         }
         [_] => screen.add("\nThey fail in the same way. This is the shortest run:\n".into()),
         several => screen.add(format!("\nThey fail in {} ways. These are their shortest runs:\n", several.len())),
     }
-    for cause in all_causes {
-        causes::add_heading_in_search(screen, cause, &causes::message_in_search(&cause.first, printer), printer);
+    for group in all_groups {
+        groups::add_heading_in_search(screen, group, &groups::message_in_search(&group.first, printer), printer);
     }
 }
 

@@ -4,7 +4,7 @@
 //! that led to the violation. The steps replace most of the account, so only its *wrong step* is printed: the action of
 //! a node that breaks a rule.
 
-use super::causes;
+use super::groups;
 use crate::cli::output::paint::{BAD, BOLD, FAINT, wrap};
 use crate::cli::output::screen::{Detail, Screen};
 use crate::cli::output::search_printer::SearchPrinter;
@@ -27,7 +27,7 @@ pub(crate) fn print(
 ) -> io::Result<()> {
     let environment = printer.environment;
     let ShrunkRun { shrunk, seed, rows, seed_account, .. } = shrunk_run;
-    let seed_account = &seed_account.as_ref().map(|seed_account| causes::with_code(seed_account, built));
+    let seed_account = &seed_account.as_ref().map(|seed_account| groups::with_code(seed_account, built));
 
     // `rows` is empty if the shrunk run has other steps besides large ones. Such a run gets the usual account.
     if rows.is_empty()
@@ -35,7 +35,7 @@ pub(crate) fn print(
     {
         let message = printer.screen().marked(' ', BAD, &format!("in the shrunk run: {}", shrunk.what));
         write!(out, "{message}")?;
-        return causes::account(seed_account, height.saturating_sub(message.lines().count()), false, environment)
+        return groups::account(seed_account, height.saturating_sub(message.lines().count()), false, environment)
             .print(out);
     }
 

@@ -1,6 +1,6 @@
 //! Groups the failures of many seeds by their probable cause, so that a search reports each bug once.
 //!
-//! Two failures have the same [`CauseKey`] if their messages differ only in numbers and nodes:
+//! Two failures have the same [`GroupKey`] if their messages differ only in numbers and nodes:
 //!
 //! ```text
 //! S2 and S4 lost 3 of 9 entries.    ──▶   # lost # of # entries.
@@ -8,20 +8,20 @@
 //! ```
 //!
 //! The result files of searches store the key. Suppose that a new version computes another key for the same failure.
-//! Then `raftbox merge` reports two causes when it joins the files of both versions.
+//! Then `raftbox merge` reports two groups when it joins the files of both versions.
 
 use raftbox_check::{Breach, BreachKind, Caveat};
 use serde::{Deserialize, Serialize};
 
-/// The identity of a cause: the property, the failed test, and a message without its numbers and machines.
+/// The identity of a group: the property, the failed test, and a message without its numbers and machines.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct CauseKey(String);
+pub struct GroupKey(String);
 
-impl CauseKey {
+impl GroupKey {
     /// Returns the key of a violation.
     #[must_use]
     pub fn of(breach: &Breach) -> Self {
-        // A known bug of a Raft library is one cause, although its messages differ and it can violate several
+        // A known bug of a Raft library is one group, although its messages differ and it can violate several
         // properties.
         if let Some(bug) = breach.library_bug() {
             return Self(bug.to_string());
@@ -111,10 +111,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fault_of_a_disk_does_not_split_a_cause() {
+    fn a_fault_of_a_disk_does_not_split_a_group() {
         let plain = Breach { sentence: "S1 lost 4@2".into(), ..Breach::default() };
         let damaged = Breach { caveats: vec![Caveat::DamagedDisk(1), Caveat::PosixNames], ..plain.clone() };
-        assert_eq!(CauseKey::of(&plain), CauseKey::of(&damaged));
+        assert_eq!(GroupKey::of(&plain), GroupKey::of(&damaged));
     }
 
     #[test]

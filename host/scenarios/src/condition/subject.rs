@@ -1,9 +1,9 @@
-//! The two sides of a fact such as `commit of S3 = commit of leader`: a quantity, and its operand.
+//! The two sides of a condition such as `commit of S3 = commit of leader`: a quantity, and its operand.
 //!
 //! Either side can name its node by an *alias*: `leader`, `follower` or `crashed`. Only a run shows which node that
-//! is, so a [`QuantityRef`] is resolved each time its fact is evaluated.
+//! is, so a [`QuantityRef`] is resolved each time its condition is evaluated.
 
-use super::Facts;
+use super::Quantities;
 use super::quantity::{NODE, NUMBER, OfNode, Quantity, TIME, Value};
 use crate::names::{Name, Target};
 use raftbox_event::{Endpoint, NodeId};
@@ -18,7 +18,7 @@ pub(super) struct QuantityRef {
     alias: Option<Target>,
 }
 
-/// The other side of a fact.
+/// The other side of a condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Operand {
     Value(Value),
@@ -73,8 +73,8 @@ impl QuantityRef {
 
     /// Returns the quantity, with the node that its alias means now.
     #[inline]
-    pub(super) fn resolve(self, facts: &Facts) -> Quantity {
-        match (self.quantity, self.alias.map(|target| facts.target(target))) {
+    pub(super) fn resolve(self, quantities: &Quantities) -> Quantity {
+        match (self.quantity, self.alias.map(|target| quantities.target(target))) {
             (Quantity::Node(what, _), Some(node)) => Quantity::Node(what, node),
             (Quantity::Entry(index, _), Some(node)) => Quantity::Entry(index, node),
             (Quantity::Lines(_), Some(node)) => Quantity::Lines(Endpoint::Node(node)),

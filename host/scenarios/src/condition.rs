@@ -1,13 +1,13 @@
-//! Facts: statements about a run, in one line that people can read and raftbox can check.
+//! Conditions: statements about a run, in one line that people can read and raftbox can check.
 //!
-//! A fact has a quantity, a comparison and a value: `winner of term 5 = S5`, `commit of S1 >= 3`. The value can be
-//! another quantity: `commit of S3 = commit of S1`. Scenarios wait for facts (`once` of a step), expect them at some
-//! time (the step `expect`), and expect them in the end (`[expect]`).
+//! A condition has a quantity, a comparison and a value: `winner of term 5 = S5`, `commit of S1 >= 3`. The value can be
+//! another quantity: `commit of S3 = commit of S1`. Scenarios wait for conditions (`once` of a step), expect them at
+//! some time (the step `expect`), and expect them in the end (`[expect]`).
 //!
-//! A [`Fact`] is only the statement. [`Facts`] follows the events of a run and has the current value of each quantity,
-//! and [`Fact::ask`] evaluates the statement against it. The [guide](crate::GUIDE) lists all quantities.
+//! A [`Condition`] is only the statement. [`Quantities`] follows the events of a run and has the current value of each
+//! quantity, and [`Condition::ask`] evaluates the statement against it. The [guide](crate::GUIDE) lists all quantities.
 //!
-//! Some facts have words instead of a comparison, such as `S1 reaches S2` or `S1 has printed ready`. They have the
+//! Some conditions have words instead of a comparison, such as `S1 reaches S2` or `S1 has printed ready`. They have the
 //! same three parts. A quantity then only names its node:
 //!
 //! ```text
@@ -17,14 +17,14 @@
 //! S1 has printed ready     lines printed by S1    HasPrinted   "ready"
 //! ```
 
-mod facts;
 mod membership;
+mod quantities;
 mod quantity;
 mod subject;
 
 use crate::mistake::describe_unknown;
 use crate::names::{Name, Target};
-pub use facts::Facts;
+pub use quantities::Quantities;
 pub use quantity::{OfNode, Quantity, Value};
 use raftbox_event::as_text;
 use raftbox_event::{ClientId, Endpoint, NodeId};
@@ -91,13 +91,13 @@ const REPORTS: &str = " reports ";
 
 /// A statement about a run, true or false at a given time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fact {
+pub struct Condition {
     subject: QuantityRef,
     relation: Relation,
     value: Operand,
 }
 
-impl Fact {
+impl Condition {
     fn new(quantity: Quantity, relation: Relation, value: Value) -> Self {
         Self::from_parts(quantity.into(), relation, Operand::Value(value))
     }
@@ -106,22 +106,22 @@ impl Fact {
         Self { subject, relation, value }
     }
 
-    /// A fact that is true in every run.
+    /// A condition that is true in every run.
     pub(crate) fn always() -> Self {
         Self::new(Quantity::Elections, Relation::AtLeast, Value::Number(0))
     }
 
-    /// The fact that this is the answer to the client's last operation.
+    /// The condition that this is the answer to the client's last operation.
     pub(crate) fn of_answer(client: ClientId, answer: &str) -> Self {
         Self::new(Quantity::Answer(client), Relation::Equal, Value::Text(answer.into()))
     }
 
-    /// The fact that the node has this membership, such as `voter`, in the last committed configuration.
+    /// The condition that the node has this membership, such as `voter`, in the last committed configuration.
     pub fn of_membership(node: NodeId, membership: &str) -> Self {
         Self::new(Quantity::Node(OfNode::Membership, node), Relation::Equal, Value::Text(membership.into()))
     }
 
-    /// The fact that a server has just done something rare.
+    /// The condition that a server has just done something rare.
     #[must_use]
     pub fn of_rare_moment(node: NodeId) -> Self {
         Self::new(Quantity::Lines(Endpoint::Node(node)), Relation::DoesRare, Value::Number(0))
@@ -143,15 +143,15 @@ impl Fact {
         matches!(&self.value, Operand::Value(Value::Text(role)) if ["down", "paused", "unknown"].contains(&role.as_str()))
     }
 
-    /// The current value of the quantity, and whether the fact is true.
+    /// The current value of the quantity, and whether the condition is true.
     #[must_use]
     #[inline] // A run asks after each event, and this crate is not optimised.
-    pub fn ask(&self, facts: &Facts) -> (Value, bool) {
-        let actual = facts.value(self.subject.resolve(facts));
+    pub fn ask(&self, quantities: &Quantities) -> (Value, bool) {
+        let actual = quantities.value(self.subject.resolve(quantities));
         let other = match &self.value {
             Operand::Value(value) => value,
-            Operand::Target(target) => &Value::Node(Some(facts.target(*target))),
-            Operand::Quantity(other) => &facts.value(other.resolve(facts)),
+            Operand::Target(target) => &Value::Node(Some(quantities.target(*target))),
+            Operand::Quantity(other) => &quantities.value(other.resolve(quantities)),
         };
 
         let is_true = match self.relation {
@@ -162,18 +162,18 @@ impl Fact {
             Relation::Less => actual < *other,
             Relation::Greater => actual > *other,
             Relation::HasLogOf | Relation::Reaches | Relation::DoesNotReach | Relation::VotedFor => {
-                self.holds_between_nodes(facts)
+                self.holds_between_nodes(quantities)
             }
-            Relation::HasPrinted | Relation::Prints => self.has_printed(facts),
-            Relation::DoesRare => facts.rare_actor.map(Quantity::Lines) == Some(self.subject.resolve(facts)),
-            Relation::Reports => self.has_reported(facts),
+            Relation::HasPrinted | Relation::Prints => self.has_printed(quantities),
+            Relation::DoesRare => quantities.rare_actor.map(Quantity::Lines) == Some(self.subject.resolve(quantities)),
+            Relation::Reports => self.has_reported(quantities),
         };
         (actual, is_true)
     }
 
     /// Whether the relation between two nodes holds.
-    fn holds_between_nodes(&self, facts: &Facts) -> bool {
-        let node_of = |side: &QuantityRef| match side.resolve(facts) {
+    fn holds_between_nodes(&self, quantities: &Quantities) -> bool {
+        let node_of = |side: &QuantityRef| match side.resolve(quantities) {
             Quantity::Node(_, node) => node,
             _ => 0,
         };
@@ -181,10 +181,10 @@ impl Fact {
         let left = node_of(&self.subject);
         let right = node_of(value);
         match self.relation {
-            Relation::HasLogOf => facts.has_log(left, right),
-            Relation::VotedFor => facts.vote(left) == right,
-            Relation::DoesNotReach => facts.is_cut(left, right),
-            _ => !facts.is_cut(left, right),
+            Relation::HasLogOf => quantities.has_log(left, right),
+            Relation::VotedFor => quantities.vote(left) == right,
+            Relation::DoesNotReach => quantities.is_cut(left, right),
+            _ => !quantities.is_cut(left, right),
         }
     }
 
@@ -198,27 +198,27 @@ impl Fact {
         }
     }
 
-    fn has_printed(&self, facts: &Facts) -> bool {
-        match (self.subject.resolve(facts), self.printed()) {
+    fn has_printed(&self, quantities: &Quantities) -> bool {
+        match (self.subject.resolve(quantities), self.printed()) {
             (Quantity::Lines(program), Some(text)) if self.relation == Relation::Prints => {
-                facts.has_just_printed(program, text)
+                quantities.has_just_printed(program, text)
             }
-            (Quantity::Lines(program), Some(text)) => facts.has_printed(program, text),
+            (Quantity::Lines(program), Some(text)) => quantities.has_printed(program, text),
             _ => false,
         }
     }
 
-    fn has_reported(&self, facts: &Facts) -> bool {
-        match (self.subject.resolve(facts), &self.value) {
-            (Quantity::Lines(program), Operand::Value(Value::Text(kind))) => facts.has_reported(program, kind),
+    fn has_reported(&self, quantities: &Quantities) -> bool {
+        match (self.subject.resolve(quantities), &self.value) {
+            (Quantity::Lines(program), Operand::Value(Value::Text(kind))) => quantities.has_reported(program, kind),
             _ => false,
         }
     }
 
-    /// The current values on both sides, for a report of a fact that is not true.
+    /// The current values on both sides, for a report of a condition that is not true.
     #[must_use]
-    pub fn actual(&self, facts: &Facts) -> String {
-        let (actual, is_true) = self.ask(facts);
+    pub fn actual(&self, quantities: &Quantities) -> String {
+        let (actual, is_true) = self.ask(quantities);
         if matches!(
             self.relation,
             Relation::Reaches | Relation::DoesNotReach | Relation::VotedFor | Relation::DoesRare | Relation::Reports
@@ -230,11 +230,11 @@ impl Fact {
         }
         match &self.value {
             Operand::Value(_) => actual.to_string(),
-            Operand::Target(target) => format!("{actual}, and {target} = S{}", facts.target(*target)),
+            Operand::Target(target) => format!("{actual}, and {target} = S{}", quantities.target(*target)),
             Operand::Quantity(other) => {
                 let subject =
                     if self.relation == Relation::HasLogOf { format!("{} = ", self.subject) } else { String::new() };
-                format!("{subject}{actual}, and {other} = {}", facts.value(other.resolve(facts)))
+                format!("{subject}{actual}, and {other} = {}", quantities.value(other.resolve(quantities)))
             }
         }
     }
@@ -248,8 +248,8 @@ impl Fact {
         self.subject.alias().into_iter().chain(other).any(Target::is_follower)
     }
 
-    /// Checks that the nodes can have this fact. Some need *programs*, ordinary servers: raftbox's own Raft nodes, its
-    /// *guests*, print no lines.
+    /// Checks that the nodes can have this condition. Some need *programs*, ordinary servers: raftbox's own Raft nodes,
+    /// its *guests*, print no lines.
     pub(crate) fn check_kind(&self, has_programs: bool) -> Result<(), String> {
         if has_programs {
             return Ok(());
@@ -280,7 +280,7 @@ impl Fact {
     }
 }
 
-impl fmt::Display for Fact {
+impl fmt::Display for Condition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let between = NODE_RELATIONS.iter().find(|(_, known)| *known == self.relation);
         if let (Some((words, _)), Operand::Quantity(other)) = (between, &self.value) {
@@ -301,7 +301,7 @@ impl fmt::Display for Fact {
     }
 }
 
-impl FromStr for Fact {
+impl FromStr for Condition {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -310,7 +310,7 @@ impl FromStr for Fact {
             return Ok(Self::new(Quantity::Elections, Relation::AtLeast, Value::Number(1)));
         }
 
-        // Facts about a program come first, because a printed text can have any words and signs.
+        // Conditions about a program come first, because a printed text can have any words and signs.
         let prints_now = text.split_once(PRINTS).filter(|(program, _)| QuantityRef::lines_of(program.trim()).is_ok());
         if let Some((program, printed)) = prints_now.or_else(|| text.split_once(HAS_PRINTED)) {
             let subject = QuantityRef::lines_of(program.trim()).map_err(wrong)?;
@@ -367,7 +367,7 @@ fn split_at_comparison(text: &str) -> Option<(&str, Relation, &str)> {
     COMPARISONS.iter().find_map(|(sign, relation)| Some((quantity.trim(), *relation, rest.strip_prefix(sign)?.trim())))
 }
 
-as_text!(Fact, "a fact, for example \"commit of S1 >= 3\"");
+as_text!(Condition, "a fact, for example \"commit of S1 >= 3\"");
 
 #[cfg(test)]
 mod tests {
@@ -408,9 +408,9 @@ mod tests {
             "commit of follower = commit of leader",
         ];
         for text in written {
-            assert_eq!(text.parse::<Fact>().unwrap().to_string(), text);
+            assert_eq!(text.parse::<Condition>().unwrap().to_string(), text);
         }
-        assert_eq!("commit of S1=3".parse::<Fact>().unwrap().to_string(), "commit of S1 = 3");
+        assert_eq!("commit of S1=3".parse::<Condition>().unwrap().to_string(), "commit of S1 = 3");
     }
 
     #[test]
@@ -432,8 +432,8 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_fact_is_refused() {
-        let wrong = |text: &str| text.parse::<Fact>().unwrap_err();
+    fn what_is_no_condition_is_refused() {
+        let wrong = |text: &str| text.parse::<Condition>().unwrap_err();
         assert!(wrong("commit of S1").contains("expected a quantity, a comparison and a value"));
         assert!(wrong("height of S1 = 3").contains("there is no quantity \"height of S1\""));
         assert!(wrong("commit of C1 = 3").contains("\"C1\" is not a node such as S1"));
@@ -456,7 +456,7 @@ mod tests {
 
     #[test]
     fn it_is_about_whom_there_is() {
-        let check = |text: &str| text.parse::<Fact>().unwrap().check(3, 1);
+        let check = |text: &str| text.parse::<Condition>().unwrap().check(3, 1);
         // The cluster has three nodes and one client.
         assert_eq!(check("winner of term 2 = S3"), Ok(()));
         assert!(check("winner of term 2 = S4").unwrap_err().contains("there is no S4"));

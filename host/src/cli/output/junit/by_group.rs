@@ -3,11 +3,11 @@
 //!
 //! | case | status |
 //! |---|---|
-//! | the path of a kept file | a failure with its causes; an error if it has no result |
+//! | the path of a kept file | a failure with its groups; an error if it has no result |
 //! | `search` | an error if the search as a whole has no result |
-//! | the property or test of each cause | a failure with its command and its account |
+//! | the property or test of each group | a failure with its command and its account |
 //!
-//! A *cause* is a group of failures that differ only in details. Its *account* lists the few events that led to one of
+//! A *group* has failures that differ only in details. Its *account* lists the few events that led to one of
 //! them. A *kept file* is a regression test from `raftbox keep`. Known failures and passed tests get the cases of
 //! `cases.rs`.
 
@@ -17,7 +17,7 @@ use crate::cli::output::paint::format_seed_count;
 use crate::cli::results::account::{SeedAccount, account_of};
 use crate::cli::results::conclusion::{command_lacks_tests, ran_no_test};
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
-use raftbox_tools::hunt::causes::Cause;
+use raftbox_tools::hunt::groups::FailureGroup;
 use raftbox_tools::masking::Secrets;
 use std::collections::BTreeMap;
 
@@ -35,7 +35,7 @@ pub(crate) fn suites(
             Some(_) if ran_no_test(summary) && !command_lacks_tests(summary, summaries) => continue,
             Some(name) => vec![kept_case(name, summary, summaries, accounts, secrets)],
             None => {
-                [cases_without_failures("search", summary, summaries), cause_cases(summary, accounts, secrets)].concat()
+                [cases_without_failures("search", summary, summaries), group_cases(summary, accounts, secrets)].concat()
             }
         };
         suites.push(test_suite(summary, cases));
@@ -51,47 +51,47 @@ fn kept_case(
     secrets: &Secrets,
 ) -> TestCase {
     let mut case = search_case(name, summary, summaries);
-    let causes = summary.causes_by_frequency();
-    if let Some(commonest) = causes.first() {
+    let groups = summary.groups_by_frequency();
+    if let Some(commonest) = groups.first() {
         case.status = status(commonest, summary);
-        let descriptions = Vec::from_iter(causes.iter().map(|cause| describe(cause, summary, accounts, secrets)));
+        let descriptions = Vec::from_iter(groups.iter().map(|group| describe(group, summary, accounts, secrets)));
         case.status.set_description(descriptions.join("\n"));
     }
     case
 }
 
-fn cause_cases(summary: &Summary, accounts: &[SeedAccount], secrets: &Secrets) -> Vec<TestCase> {
+fn group_cases(summary: &Summary, accounts: &[SeedAccount], secrets: &Secrets) -> Vec<TestCase> {
     let mut cases = Vec::new();
     let mut counts = BTreeMap::<&str, u32>::new();
-    for cause in summary.causes_by_frequency() {
-        // Several causes can violate one property, and each case needs its own name.
-        let property = &cause.first.property;
+    for group in summary.groups_by_frequency() {
+        // Several groups can violate one property, and each case needs its own name.
+        let property = &group.first.property;
         let count = counts.entry(property).or_default();
         *count += 1;
         let name = if *count == 1 { property.clone() } else { format!("{property} ({count})") };
 
-        let mut status = status(cause, summary);
-        status.set_description(describe(cause, summary, accounts, secrets));
+        let mut status = status(group, summary);
+        status.set_description(describe(group, summary, accounts, secrets));
         cases.push(TestCase::new(name, status));
     }
     cases
 }
 
-fn status(cause: &Cause, summary: &Summary) -> TestCaseStatus {
-    let kind = if cause.first.is_violation() { NonSuccessKind::Failure } else { NonSuccessKind::Error };
+fn status(group: &FailureGroup, summary: &Summary) -> TestCaseStatus {
+    let kind = if group.first.is_violation() { NonSuccessKind::Failure } else { NonSuccessKind::Error };
     let mut status = TestCaseStatus::non_success(kind);
-    status.set_message(format!("{}: {}", format_seed_count(cause.seeds), summary.about.tested.describe(&cause.first)));
+    status.set_message(format!("{}: {}", format_seed_count(group.seeds), summary.about.tested.describe(&group.first)));
     status
 }
 
-/// Returns the message of a cause, the command that repeats it, and its account.
-fn describe(cause: &Cause, summary: &Summary, accounts: &[SeedAccount], secrets: &Secrets) -> String {
+/// Returns the message of a group, the command that repeats it, and its account.
+fn describe(group: &FailureGroup, summary: &Summary, accounts: &[SeedAccount], secrets: &Secrets) -> String {
     let mask = |text: &str| secrets.masked_text(text);
-    let mut lines = vec![format!("seed {}: {}", cause.seed, mask(&summary.about.tested.describe(&cause.first)))];
-    lines.extend(summary.about.reproduction_command(cause.seed));
-    if !cause.later.is_empty() {
-        lines.push(format!("failed later: {}", Vec::from_iter(cause.later.keys().cloned()).join(", ")));
+    let mut lines = vec![format!("seed {}: {}", group.seed, mask(&summary.about.tested.describe(&group.first)))];
+    lines.extend(summary.about.reproduction_command(group.seed));
+    if !group.later.is_empty() {
+        lines.push(format!("failed later: {}", Vec::from_iter(group.later.keys().cloned()).join(", ")));
     }
-    lines.extend(account_of(cause, accounts).map(|account| format!("\n{}", account.masked(&mask))));
+    lines.extend(account_of(group, accounts).map(|account| format!("\n{}", account.masked(&mask))));
     lines.join("\n")
 }

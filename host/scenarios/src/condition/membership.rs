@@ -1,4 +1,4 @@
-//! Follows the last committed configuration of a cluster, for facts such as `membership of S3 = learner`.
+//! Follows the last committed configuration of a cluster, for conditions such as `membership of S3 = learner`.
 //!
 //! Nodes report their state in *notes*. A note `Config` has the configuration that a node now uses, which need not be
 //! committed yet. It counts as committed when the commit index of that node reaches its entry.

@@ -1,18 +1,19 @@
-//! Follows the events of a run, and keeps the current value of each quantity that a [`Fact`] can ask for.
+//! Follows the events of a run, and keeps the current value of each quantity that a [`Condition`] can ask for.
 //!
-//! The simulator calls [`Facts::observe`] for each event. A fact such as `commit of S1 >= 3` then calls
-//! [`Facts::value`]. There are two kinds of nodes:
+//! The simulator calls [`Quantities::observe`] for each event. A condition such as `commit of S1 >= 3` then calls
+//! [`Quantities::value`]. There are two kinds of nodes:
 //!
 //! - *Guests* are Raft nodes written for raftbox. They report each change of their state as a *note*.
 //! - *Programs* are ordinary servers. raftbox reads their state from the lines that they log, or from *reports* such as
 //!   `append` and `apply`, which they print or a *tap*, a hook in their Raft library, sends. A logged role or commit
 //!   index is translated into the note that a guest would write.
 //!
-//! A *turn* is one call into a node. Some facts, such as `S1 prints ready`, are true only until the next turn begins.
+//! A *turn* is one call into a node. Some conditions, such as `S1 prints ready`, are true only until the next turn
+//! begins.
 
 use super::membership::Membership;
 use super::quantity::{OfNode, Quantity, Value};
-use super::{Fact, Relation};
+use super::{Condition, Relation};
 use crate::names::Target;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_abi::note::{Body, EntryKind, Note, Refusal, Role, kind};
@@ -46,7 +47,7 @@ struct LastOperation {
     answer: Option<String>,
 }
 
-/// A text that some fact waits for in the output of programs.
+/// A text that some condition waits for in the output of programs.
 #[derive(Clone, Debug)]
 struct WatchedText {
     text: String,
@@ -56,7 +57,7 @@ struct WatchedText {
     just_printed_by: Option<Endpoint>,
 }
 
-/// A kind of report that some fact waits for, such as `install`.
+/// A kind of report that some condition waits for, such as `install`.
 #[derive(Clone, Debug)]
 struct WatchedReport {
     kind: String,
@@ -69,7 +70,7 @@ const REFUSED: &str = "refused";
 
 /// The current values of all quantities of a run.
 #[derive(Clone, Debug)]
-pub struct Facts {
+pub struct Quantities {
     nodes: Nodes,
     counts: Vec<Counts>,
     membership: Membership,
@@ -101,7 +102,7 @@ pub struct Facts {
     lines: Map<Endpoint, u64>,
     watched_texts: Vec<WatchedText>,
     watched_reports: Vec<WatchedReport>,
-    /// Detects the rare actions of programs, if a fact asks for one.
+    /// Detects the rare actions of programs, if a condition asks for one.
     rarity: Option<Rarity>,
     /// The program that has done something rare in the last turn.
     pub(super) rare_actor: Option<Endpoint>,
@@ -118,8 +119,8 @@ pub struct Facts {
     group: NodeSet,
 }
 
-impl Facts {
-    /// The facts of a run with `nodes` nodes, before its first event.
+impl Quantities {
+    /// The conditions of a run with `nodes` nodes, before its first event.
     #[must_use]
     pub fn new(nodes: NodeId) -> Self {
         Self {
@@ -153,15 +154,15 @@ impl Facts {
         }
     }
 
-    /// Looks for the lines, the reports and the rare moments of programs that these facts ask for.
+    /// Looks for the lines, the reports and the rare moments of programs that these conditions ask for.
     #[must_use]
-    pub fn reading<'a>(mut self, facts: impl Iterator<Item = &'a Fact>) -> Self {
-        for fact in facts {
-            if fact.relation == Relation::DoesRare {
+    pub fn reading<'a>(mut self, conditions: impl Iterator<Item = &'a Condition>) -> Self {
+        for condition in conditions {
+            if condition.relation == Relation::DoesRare {
                 self.rarity.get_or_insert_default();
-            } else if fact.relation == Relation::Reports {
-                self.watched_reports.push(WatchedReport { kind: fact.value.to_string(), just_sent_by: None });
-            } else if let Some(text) = fact.printed()
+            } else if condition.relation == Relation::Reports {
+                self.watched_reports.push(WatchedReport { kind: condition.value.to_string(), just_sent_by: None });
+            } else if let Some(text) = condition.printed()
                 && self.watched_text(text).is_none()
             {
                 self.watched_texts.push(WatchedText {
@@ -307,7 +308,7 @@ impl Facts {
         if is_known { None } else { Some(source) }
     }
 
-    /// Converts a log index to the one that facts use. With `only_client_entries`, that counts only the entries of
+    /// Converts a log index to the one that conditions use. With `only_client_entries`, that counts only the entries of
     /// clients.
     fn visible_index(&self, node: &Node, index: u64) -> u64 {
         if self.only_client_entries { node.log.requested(index) } else { index }
@@ -368,8 +369,8 @@ impl Facts {
         }
     }
 
-    /// Forgets the lines, reports and rare actions of the last turn, so that facts such as `S1 prints ready` become
-    /// false.
+    /// Forgets the lines, reports and rare actions of the last turn, so that conditions such as `S1 prints ready`
+    /// become false.
     pub fn end_turn(&mut self) {
         for watched in &mut self.watched_texts {
             watched.just_printed_by = None;
@@ -395,7 +396,7 @@ impl Facts {
         self.watched_texts.iter().find(|watched| watched.text == text)
     }
 
-    /// Whether a program has printed a line with a text that a fact asks for.
+    /// Whether a program has printed a line with a text that a condition asks for.
     pub(super) fn has_printed(&self, program: Endpoint, text: &str) -> bool {
         self.watched_text(text).is_some_and(|watched| watched.printed_by.contains(&program))
     }

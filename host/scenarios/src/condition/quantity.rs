@@ -1,4 +1,5 @@
-//! The quantities of a run that a fact can compare, such as `commit of S1`, with their values and their text forms.
+//! The quantities of a run that a condition can compare, such as `commit of S1`, with their values and their text
+//! forms.
 //!
 //! The manual is generated from the comments of the variants.
 

@@ -1,6 +1,6 @@
-//! Prints each cause of failure: its message, the command that repeats it, and its account.
+//! Prints each group of failures: its message, the command that repeats it, and its account.
 //!
-//! A *cause* is a group of failures that differ only in details. Its *account* lists the few events that led to one
+//! A *group* has failures that differ only in details. Its *account* lists the few events that led to one
 //! of them. Its *trials* are further runs with fewer faults, whose results come later.
 //!
 //! ```text
@@ -25,7 +25,7 @@ use raftbox_check::{BreachKind, Caveat, Clue};
 use raftbox_explain::failure::{BriefRow, Line, RowKind};
 use raftbox_explain::story::FAULT;
 use raftbox_scenario::judgement::Failure;
-use raftbox_tools::hunt::causes::{Cause, Tested};
+use raftbox_tools::hunt::groups::{FailureGroup, Tested};
 use std::io::{self, Write};
 
 /// The lines that an account leaves for the results of its trials.
@@ -78,36 +78,41 @@ pub(super) fn message_in_search(failure: &Failure, printer: &SearchPrinter<'_>) 
     printer.about.tested.describe(&without_wrong_remedy(failure))
 }
 
-/// Returns the heading of a cause in a search, with the command that repeats its example.
-pub(crate) fn heading_in_search(cause: &Cause, message: &str, printer: &SearchPrinter<'_>) -> Screen {
+/// Returns the heading of a group in a search, with the command that repeats its example.
+pub(crate) fn heading_in_search(group: &FailureGroup, message: &str, printer: &SearchPrinter<'_>) -> Screen {
     let mut screen = printer.screen();
     screen.add("\n".into());
-    add_heading_in_search(&mut screen, cause, message, printer);
+    add_heading_in_search(&mut screen, group, message, printer);
     screen
 }
 
 /// Adds the text of [`heading_in_search`], without the empty line above it.
-pub(super) fn add_heading_in_search(screen: &mut Screen, cause: &Cause, message: &str, printer: &SearchPrinter<'_>) {
-    add_heading(screen, cause, &format!("{}: {message}", failing_seeds(cause)));
-    add_command(screen, cause.seed, printer);
+pub(super) fn add_heading_in_search(
+    screen: &mut Screen,
+    group: &FailureGroup,
+    message: &str,
+    printer: &SearchPrinter<'_>,
+) {
+    add_heading(screen, group, &format!("{}: {message}", failing_seeds(group)));
+    add_command(screen, group.seed, printer);
 }
 
-/// Returns one paragraph with two lines for each cause: its seeds and property, and the command that repeats it.
-pub(crate) fn short_list(causes: &[&Cause], printer: &SearchPrinter<'_>) -> Screen {
+/// Returns one paragraph with two lines for each group: its seeds and property, and the command that repeats it.
+pub(crate) fn short_list(groups: &[&FailureGroup], printer: &SearchPrinter<'_>) -> Screen {
     let mut screen = printer.screen();
-    if !causes.is_empty() {
+    if !groups.is_empty() {
         screen.add("\n".into());
     }
-    for cause in causes {
-        add_failure(&mut screen, &cause.first, &format!("{}: {}", failing_seeds(cause), cause.first.property));
-        add_command(&mut screen, cause.seed, printer);
+    for group in groups {
+        add_failure(&mut screen, &group.first, &format!("{}: {}", failing_seeds(group), group.first.property));
+        add_command(&mut screen, group.seed, printer);
     }
     screen
 }
 
-/// Names the only seed of a cause, or counts its seeds.
-fn failing_seeds(cause: &Cause) -> String {
-    if cause.seeds == 1 { format!("seed {}", cause.seed) } else { format_seed_count(cause.seeds) }
+/// Names the only seed of a group, or counts its seeds.
+fn failing_seeds(group: &FailureGroup) -> String {
+    if group.seeds == 1 { format!("seed {}", group.seed) } else { format_seed_count(group.seeds) }
 }
 
 /// Adds the command that repeats a seed.
@@ -124,16 +129,16 @@ pub(super) fn add_failure(screen: &mut Screen, failure: &Failure, sentence: &str
     screen.add(screen.marked(mark, style, sentence));
 }
 
-/// Adds the message of a cause, with the properties that failed after it.
-pub(super) fn add_heading(screen: &mut Screen, cause: &Cause, message: &str) {
-    add_failure(screen, &cause.first, message);
-    if cause.later.is_empty() {
+/// Adds the message of a group, with the properties that failed after it.
+pub(super) fn add_heading(screen: &mut Screen, group: &FailureGroup, message: &str) {
+    add_failure(screen, &group.first, message);
+    if group.later.is_empty() {
         return;
     }
 
-    let has_counts = screen.verbosity == Verbosity::Full && cause.seeds > 1;
+    let has_counts = screen.verbosity == Verbosity::Full && group.seeds > 1;
     let mut later = Vec::new();
-    for (property, seeds) in &cause.later {
+    for (property, seeds) in &group.later {
         later.push(if has_counts { format!("{property} in {}", format_seed_count(*seeds)) } else { property.clone() });
     }
 
@@ -183,21 +188,21 @@ pub(crate) fn account(
     screen
 }
 
-/// Prints the results of the trials of an account. With only one cause, they follow its account directly. Otherwise
+/// Prints the results of the trials of an account. With only one group, they follow its account directly. Otherwise
 /// they get a heading that names their failure.
 pub(crate) fn print_trials(
     seed_account: &SeedAccount,
-    is_only_cause: bool,
+    is_only_group: bool,
     environment: &Environment,
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let mut rows = seed_account.account.brief_rows_of_trials();
-    if is_only_cause {
+    if is_only_group {
         rows.extend(seed_account.account.brief_row_of_debugger());
     }
 
     let mut screen = Screen::new(environment.width, Verbosity::Short);
-    if !is_only_cause && !rows.is_empty() {
+    if !is_only_group && !rows.is_empty() {
         screen
             .add(format!("\n{BOLD}Trials of seed {}{BOLD:#} ({})\n", seed_account.seed, seed_account.account.property));
     }
