@@ -173,11 +173,11 @@ impl Nodes {
         })
     }
 
-    /// Runs a plan, and returns its file with the nodes, for the web app. `run_and_save` also adds the accounts.
+    /// Runs a plan, and returns its file with the nodes but without events, for the web app.
     #[cfg(feature = "cli")]
-    pub(crate) fn record(&self, header: &Header, keep: Keep) -> Result<RunFile, Error> {
+    pub(crate) fn record_plan(&self, header: &Header) -> Result<RunFile, Error> {
         let disk = self.disk().recorder();
-        let record = self.run(header, &header.bytes(), &disk, keep)?;
+        let record = self.run(header, &header.bytes(), &disk, Keep::Nothing)?;
         Ok(RunFile::of(header.clone(), &record.trace).with_guests(self.packed(&disk)?))
     }
 

@@ -16,7 +16,6 @@ use crate::cluster::{Changes, Nodes, Recipe, SavedResults, with_engine};
 use crate::environment::Environment;
 use crate::{Error, assets, pack, site};
 use live::Live;
-use raftbox_event::trace::Keep;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::teaching::Lesson;
 use raftbox_tools::error::wrong;
@@ -98,9 +97,13 @@ fn run_usual_seed(file: &Path, environment: &Environment, out: &mut dyn Write) -
     writeln!(out, "Running the cluster with seed {}…", built.default_seed())?;
     out.flush()?;
 
-    // The page runs guests by itself, so it needs only their plan.
-    let keep = if built.scenario.has_programs() { Keep::All } else { Keep::Nothing };
-    let run = built.nodes.record(&built.header(built.default_seed()), keep)?;
+    let header = built.header(built.default_seed());
+    let run = if built.scenario.has_programs() {
+        built.nodes.run_and_save(&header, &[], environment)?
+    } else {
+        // The page runs guests by itself, so it needs only their plan.
+        built.nodes.record_plan(&header)?
+    };
     Ok((built.nodes, run))
 }
 
@@ -124,7 +127,7 @@ fn site_with_nodes(
     if !has_programs {
         return Ok(site);
     }
-    let live = Live::new(nodes, run);
+    let live = Live::new(nodes, run, environment);
     Ok(site.with_cluster(move |plan| live.answer(plan)))
 }
 

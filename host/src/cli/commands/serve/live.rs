@@ -7,7 +7,7 @@
 
 use crate::Error;
 use crate::cluster::Nodes;
-use raftbox_event::trace::Keep;
+use crate::environment::Environment;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_tools::run_file::RunFile;
 use std::sync::{Mutex, PoisonError};
@@ -20,15 +20,21 @@ pub(crate) struct Live {
     /// The header of its first run.
     pub(crate) header: Header,
     pub(crate) nodes: Nodes,
+    environment: Environment,
     /// The last runs, each as its plan and the bytes of its run file.
     runs: Mutex<Vec<(Plan, Vec<u8>)>>,
 }
 
 impl Live {
     /// Returns the cluster of a run that these nodes have made.
-    pub(crate) fn new(nodes: Nodes, first: &RunFile) -> Self {
+    pub(crate) fn new(nodes: Nodes, first: &RunFile, environment: &Environment) -> Self {
         let header = first.header();
-        Self { runs: Mutex::new(vec![(header.plan.clone(), first.write())]), header, nodes }
+        Self {
+            runs: Mutex::new(vec![(header.plan.clone(), first.write())]),
+            header,
+            nodes,
+            environment: environment.clone(),
+        }
     }
 
     /// Returns the run file of a plan, from the cache if possible.
@@ -38,7 +44,8 @@ impl Live {
         if let Some((_, run)) = runs.iter().find(|(known, _)| *known == plan) {
             return Ok(run.clone());
         }
-        let run = self.nodes.record(&self.nodes.header(plan.clone()), Keep::All)?.write();
+        // The user can download the run, so it has its accounts like any saved one.
+        let run = self.nodes.run_and_save(&self.nodes.header(plan.clone()), &[], &self.environment)?.write();
         if runs.len() == RUNS_KEPT {
             // Keep index 0: it is the run that the page opens with.
             runs.remove(1);
