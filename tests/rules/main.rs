@@ -5,6 +5,7 @@ mod command_flow;
 mod docs;
 mod example_commands;
 mod example_files;
+mod example_rust;
 mod flags;
 mod generated;
 mod help_words;

@@ -30,6 +30,7 @@ mod mutants;
 mod page;
 mod portable;
 mod released;
+mod rust_blocks;
 mod schedulers;
 mod scripts;
 mod secrets;
