@@ -1,8 +1,8 @@
 //! Tests *accounts*: the explanations of a failure in a few events, which the `raftbox` command prints. Further runs
 //! find the faults that the failure needs (the row `needed`), and the moment that made it certain (`--likelihood`).
 //!
-//! In JSON, the events are the `chain`, each with a `mark` and a `text`. A *cause* is a group of similar failures in a
-//! search, and a *ledger* is a file with the result of each seed.
+//! In JSON, the events are the `chain`, each with a `mark` and a `text`. The output says "cause" for a group of similar
+//! failures in a search, and a *ledger* is a file with the result of each seed.
 //!
 //! Most tests use a server that exits with code 20 when it restarts, because its file `wal` exists. In the cluster
 //! `ONE_CRASH`, S1 pauses, S2 crashes at 1 s, S3 is isolated, and S2 restarts at 2 s. So only the crash is needed.

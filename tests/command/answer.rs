@@ -1,8 +1,8 @@
 //! Tests the output of the `raftbox` command without `--verbose`, in a terminal of 80 columns. `tests/system/answer.rs`
 //! tests the commands that depend on their working directory.
 //!
-//! A *story* has the main events of a run, in which `↯` marks a fault and `✗` a failure. A *cause* is a group of
-//! similar failures, and its *account* explains it in a few events.
+//! A *story* has the main events of a run, in which `↯` marks a fault and `✗` a failure. The output says "cause" for a
+//! group of similar failures, and its *account* explains it in a few events.
 //!
 //! A new `Folder` has `guests.toml` (built-in Raft nodes that never elect a leader) and `servers.toml` (a cluster of
 //! `server.wasm`, which panics). Each seed of both fails. The exit code is 0 for a pass, 1 for a failure, 2 for wrong

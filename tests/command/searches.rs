@@ -1,6 +1,6 @@
 //! Tests searches of WASI programs. A search runs a cluster file (`hunt`) or a test program (`test`) with many seeds.
 //!
-//! - A *cause* is a group of similar failures in the report.
+//! - The output says "cause" for a group of similar failures in the report.
 //! - A *ledger* is a file with the result of each seed.
 //! - A *pack* is a file with the built programs, for machines without their compilers.
 //! - A *shard* is the share of the seeds that one machine runs. `merge` joins the ledgers of the shards.

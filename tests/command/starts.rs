@@ -1,7 +1,7 @@
 //! Tests programs that start late, after a setup, or again after an exit. Also tests the warnings about a cluster file.
 //!
-//! S1 and S2 are servers. C1 is the client, and C2 runs the program of `[setup]`. A *fact* is a condition such as "a
-//! leader is known". Faults happen only in the *fault window*, which is the first 8 seconds here.
+//! S1 and S2 are servers. C1 is the client, and C2 runs the program of `[setup]`. A *condition* is a statement such as
+//! "a leader is known". Faults happen only in the *fault window*, which is the first 8 seconds here.
 //!
 //! The exit codes are 0 for a pass, 1 for a failure, 2 for invalid input, and 3 for no result.
 

@@ -11,7 +11,7 @@
 use super::KEPT;
 use super::command::raftbox;
 use raftbox_event::{Effect, Event};
-use raftbox_programs::corrections::Version;
+use raftbox_programs::compat::Version;
 use raftbox_tools::run_file::{PackedGuest, RunFile};
 use serde_json::{Value, json};
 use std::fs;

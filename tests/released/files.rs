@@ -18,7 +18,7 @@ use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::hunt::ledger::Before;
 use raftbox_tools::run_file::{Body, RunFile};
-use raftbox_tools::share_link::{Link, Written};
+use raftbox_tools::share_link::{ShareLink, Written};
 use std::fs;
 use std::rc::Rc;
 
@@ -223,7 +223,7 @@ fn a_link_to_a_broken_node_runs_that_node() {
         let scenario = release.kept().version_from(Library::CURRENT, &scenario).unwrap();
         let guests = release.kept().guest_hashes(&scenario).unwrap();
         let plan = Plan { scenario, seed: 1, interventions: Vec::new() };
-        let link = Written { link: Link::new(plan, &guests[0]), format: release.format }.encode();
+        let link = Written { link: ShareLink::new(plan, &guests[0]), format: release.format }.encode();
         let (out, err, code) = raftbox(&["run", "--quiet", "--link", &link]);
         assert!(out.contains("state-machine-safety") && out.contains("✓ as expected"), "{out}{err}");
         assert!(release.is_named_in(&out), "{out}");

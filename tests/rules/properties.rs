@@ -110,7 +110,7 @@ pub(crate) fn workshop_rules() -> Reference {
 }
 
 pub(crate) fn assumptions() -> Reference {
-    let rows = ASSUMPTIONS.into_iter().chain([NUMBERS]).map(|one| {
+    let rows = ASSUMPTIONS.into_iter().map(|one| {
         let [steps, faults, properties] = [one.steps, one.faults, one.properties].map(|all| names(all.iter().copied()));
         let properties = if one.properties == NUMBERS.properties { "almost all".into() } else { properties };
         [one.needs.into(), steps, faults, properties, if one.counts { "violated" } else { "inconclusive" }.into()]

@@ -1,9 +1,9 @@
 //! Tests how raftbox judges solutions of its challenges.
 //!
-//! A *challenge* asks a student to make a Raft with a planted bug violate a property, with a limited number of *moves*,
-//! such as a crash. A solution is a link from the web page, which encodes the `Plan` of the run: its scenario, seed and
-//! moves. `raftbox lesson --check` judges such links. A *clash* is the evidence of a success: two things in the run
-//! that cannot both be true.
+//! A *challenge* asks a student to make a Raft with a planted bug violate a property, with a limited number of
+//! *actions*, such as a crash. A solution is a link from the web page, which encodes the `Plan` of the run: its
+//! scenario, seed and moves. `raftbox lesson --check` judges such links. A *clash* is the evidence of a success: two
+//! things in the run that cannot both be true.
 
 use raftbox_event::trace::Keep;
 use raftbox_explain::view::Recording;

@@ -3,7 +3,7 @@
 //! - A *situation* is a built-in scenario with expected results. `told()` returns all of them.
 //! - A lesson is a list of *beats*. Each is one sentence about one moment of a run, with a figure.
 //!   Those of release 0.1.3 had *steps* instead. The build of the web page checks the beats of the built-in lessons.
-//! - A *challenge* asks the user to violate a property with a few faults, its *moves*. `goal.by` solves it.
+//! - A *challenge* asks the user to violate a property with a few faults, its *actions*. `goal.by` solves it.
 //! - A *guest* is a build of a Raft node, here often one with a planted bug.
 
 use raftbox_scenario::Scenario;

@@ -2,7 +2,7 @@
 //!
 //! Raft assumes, for example, that a disk keeps what it has confirmed. A random fault or a *step*, an action that a
 //! scenario prescribes, can wipe that disk. Even correct nodes cannot keep a property then, so the verdict must not
-//! blame them. [`ASSUMPTIONS`] and [`NUMBERS`] list every such case, and the manual's table is generated from them.
+//! blame them. [`ASSUMPTIONS`] lists every such case, and the manual's table is generated from it.
 //!
 //! After a broken assumption, either the verdict is inconclusive, or the violation counts and names the fault in a
 //! *caveat*, a remark after its text. It counts for faults that users choose on purpose: to see the violation, to
@@ -37,7 +37,7 @@ pub struct Assumption {
 }
 
 /// The assumptions about clocks, disks and the network.
-pub const ASSUMPTIONS: [Assumption; 5] = [CLOCKS, DISKS, MAJORITY, CLIENTS, TIMEOUTS];
+pub const ASSUMPTIONS: [Assumption; 6] = [CLOCKS, DISKS, MAJORITY, CLIENTS, TIMEOUTS, NUMBERS];
 
 const CLOCKS: Assumption = Assumption {
     needs: "While a leader has a lease, no clock jumps, and the speeds of clocks differ by at most `lease_drift`.",
@@ -78,8 +78,7 @@ const DISKS: Assumption = Assumption {
 
 /// The assumption under which a new node may reuse the number of a removed one.
 ///
-/// It is the condition of the declaration `survives = ["replace"]`. It is not in [`ASSUMPTIONS`], because the length of
-/// that array is part of the public API.
+/// It is the condition of the declaration `survives = ["replace"]`.
 pub const NUMBERS: Assumption = Assumption {
     needs: "A removed node with an empty disk never completes a quorum of a configuration from before its removal.",
     steps: &["wipe", "restore", "replace"],

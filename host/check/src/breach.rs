@@ -12,8 +12,8 @@
 //! ```
 //!
 //! Other code reads these fields instead of parsing the sentence. The *account* (explanation) of a failure follows the
-//! clues back to the events that led there. A search groups its failures into *causes*, and stores them in a *ledger*,
-//! its saved results. Shrinking looks for a smaller run that fails in the same way.
+//! clues back to the events that led there. A search puts similar failures into *groups*, and stores them in a
+//! *ledger*, its saved results. Shrinking looks for a smaller run that fails in the same way.
 //!
 //! A *guest* is a Raft node that is written for raftbox. A *program* is an ordinary server or client.
 

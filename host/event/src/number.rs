@@ -3,9 +3,8 @@
 //! Times, terms and log indices are plain `u64`. An event number has its own type, so the compiler refuses to mix it
 //! with them. Many events share one time, so only their numbers tell which came first.
 //!
-//! The types that `raftbox` exports keep `u64` in their fields and signatures. They have hidden accessors that return
-//! an [`EventNumber`]. Call [`EventNumber::new`] and [`EventNumber::get`] only at that edge, or to compare a number
-//! with a count of events.
+//! Call [`EventNumber::new`] and [`EventNumber::get`] only for a stored or printed number, or to compare a number with
+//! a count of events.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;

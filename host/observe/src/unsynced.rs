@@ -389,11 +389,6 @@ impl Unsynced {
         self.finish_sync(true);
     }
 
-    /// Ends the oldest pending sync, but leaves its writes in doubt.
-    pub fn skip_sync(&mut self) {
-        self.pending.pop_front();
-    }
-
     /// Forgets the unsynced operations and the pending syncs, as a boot after a crash does.
     pub fn forget_unsynced(&mut self) {
         let node = std::mem::take(&mut self.node);

@@ -63,8 +63,6 @@ mod split;
 pub mod unwind;
 
 pub use calls::monitor::has_reports;
-// `tests/released` uses this path.
-pub use compat::corrections;
 pub use ending::{Ending, ProgramError};
 pub use files::{Disk, Questions, Recording, WrittenFile};
 pub use kernel::{Monitor, has_failpoints};

@@ -29,7 +29,7 @@ use raftbox_event::units::Span;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-pub use crate::names::{CrashPoint, CrashPoint as Moment, Jump, Message, Name, Survive, Sync, Target};
+pub use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 pub use act::{Act, Ask, Damage, Later, Mail, Place, Question, Syncs, Task};
 pub use act::{READ_MODES, isolated, separated};
 pub use large::{Kept, Large, OldMessage, Request, Talk};

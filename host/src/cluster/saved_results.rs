@@ -38,7 +38,7 @@ use std::sync::atomic::Ordering;
 pub(crate) struct SavedResults {
     /// For programs: the version of the simulated machine on which they ran.
     pub(crate) machine: Option<Version>,
-    /// For programs: the account of each cause of a failure.
+    /// For programs: the account of each group of failures.
     pub(crate) accounts: Vec<SavedAccount>,
     /// The results of `[expect]`, if the run comes from a file that had only a plan. The replay of a plan checks them,
     /// but that of events does not.

@@ -70,6 +70,7 @@ pub struct Task {
     /// The property to violate.
     violates: Option<String>,
     /// The maximum number of actions in a solution.
+    #[serde(rename = "moves")]
     actions: usize,
 }
 

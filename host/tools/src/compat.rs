@@ -1,6 +1,4 @@
-//! Keeps the API and the files of earlier releases working. `tests/released/api` lists that API.
-//!
-//! Each released function converts its arguments to the types that raftbox works on, and calls the current function.
+//! Reads the files of earlier releases.
 //!
 //! | file | contents |
 //! |---|---|

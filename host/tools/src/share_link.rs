@@ -65,9 +65,6 @@ pub fn within_limit(link: String) -> Result<String, Broken> {
     if link.len() > LETTERS_MAX { Err(Broken::TooLong(link.len())) } else { Ok(link) }
 }
 
-/// The name of this type in release 0.1.0.
-pub use self::ShareLink as Link;
-
 /// A run to share.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShareLink {

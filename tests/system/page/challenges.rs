@@ -1,6 +1,6 @@
 //! The result of a challenge in the page, and the focus and the room in the sandbox around it.
 //!
-//! A *challenge* asks the user to break a faulty Raft with a few *moves*, such as a network split. After a win, the
+//! A *challenge* asks the user to break a faulty Raft with a few *actions*, such as a network split. After a win, the
 //! page shows the *clash*: the two things that contradict each other, side by side. The *account* is the technical
 //! explanation of the same failure. `raftbox lesson --check` verifies the address of a solution.
 

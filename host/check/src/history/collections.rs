@@ -253,7 +253,7 @@ pub(super) fn rewrite(
     Ok(result)
 }
 
-/// `Operation` is public API, and has no field for its kind of collection. So these methods infer that from the values
+/// An `Operation` has no field for its kind of collection. So these methods infer that from the values
 /// that this module wrote.
 impl Operation {
     /// Returns the name that its client used, if it changes a set, a queue or a lock. The second text is the reason to

@@ -134,15 +134,6 @@ impl View {
         self.nodes.iter().filter_map(|node| node.members.as_ref()).max_by_key(|members| members.index)
     }
 
-    /// The voters in that configuration. Without one, all nodes are voters.
-    #[must_use]
-    pub fn newest_voters(&self) -> Vec<NodeId> {
-        match self.newest_members() {
-            Some(members) => members.voters.clone(),
-            None => self.shown().map(|(id, _)| id).collect(),
-        }
-    }
-
     /// The [newest configuration](Self::newest_members), as sets that can count a majority.
     #[must_use]
     pub fn members(&self) -> members::Members {

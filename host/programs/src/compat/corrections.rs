@@ -7,7 +7,7 @@
 //! differing event, and looks for the symptom of each correction there. An event is a *cause*, such as an arriving
 //! datagram, or an *effect*, a node's response. The replay gets the saved causes, so it first differs in an effect.
 
-pub use super::version::Version;
+use super::version::Version;
 
 use raftbox_abi::boundary::status;
 use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, NodeId};

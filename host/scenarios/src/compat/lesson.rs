@@ -1,9 +1,9 @@
 //! Lessons in the format of release 0.1.3. `convert` turns them into today's format, which `teaching` defines.
 //!
 //! Such a lesson is a list of *steps*, and each explains a part of the run of a scenario. Some steps first ask a
-//! question, which the run answers. Each option is a [condition](crate::condition), a condition such as `role of S1 =
-//! leader`, and exactly one of them is true. A *variant* is a named modification of the scenario, with a run of its
-//! own.
+//! question, which the run answers. Each option is a [condition](crate::condition) such as
+//! `role of S1 = leader`, and exactly one of them is true. A *variant* is a named modification of the scenario, with a
+//! run of its own.
 
 mod convert;
 mod file;

@@ -120,7 +120,7 @@ pub struct Quantities {
 }
 
 impl Quantities {
-    /// The conditions of a run with `nodes` nodes, before its first event.
+    /// The quantities of a run with `nodes` nodes, before its first event.
     #[must_use]
     pub fn new(nodes: NodeId) -> Self {
         Self {

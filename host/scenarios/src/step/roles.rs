@@ -1,6 +1,6 @@
 //! Lets a scripted step for real servers name them by their roles, as in `from = ["leader"], to = ["follower"]`.
 //!
-//! [`Name`] and [`Target`] are public API, so they cannot get variants. A role is therefore encoded as a number that no
+//! Links store a [`Name`] or a [`Target`] as a number, and a role as a number that no
 //! node has. The scheduler calls [`Act::with_roles`] when a step is due, so no other code meets these numbers in a run.
 
 use super::act::{Act, Mail, Question};

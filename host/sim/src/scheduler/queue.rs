@@ -50,6 +50,10 @@ pub enum Item {
     /// A copy of a message arrives because of a step. The number counts the earlier deliveries that steps have added
     /// for this message.
     Release(MessageName, u32),
+    /// The operator of programs continues its work, as it has planned for this time.
+    Poll(Micros),
+    /// The wait of a move reaches its time limit.
+    MoveDeadline,
 }
 
 /// Returns a number for an endpoint, for the key of a random draw.
@@ -89,6 +93,9 @@ impl Item {
             Self::Heal => [10, 0, 0],
             Self::End => [11, 0, 0],
             Self::Release(name, number) => message(12 + (u64::from(number) << 8), name),
+            // Only programs have these two, and only guests have the other items with the tags 6 and 8.
+            Self::Poll(at) => [6, 0, at],
+            Self::MoveDeadline => [8, 0, 0],
         }
     }
 }

@@ -48,7 +48,7 @@ impl Scheduler {
             Event::Effect(effect) => self.observe_effect(observed.at, effect),
         }
 
-        // An expected reply is a condition, so the conditions must see the event first.
+        // An expected reply is a condition, so the quantities must see the event first.
         if self.step_list.quantities().is_some() {
             self.update_quantities_and_programs(observed);
         }
@@ -57,8 +57,7 @@ impl Scheduler {
         }
     }
 
-    /// Updates the *conditions*: the conditions that a scenario waits for or expects. A run of programs always has
-    /// conditions.
+    /// Updates the quantities that a scenario's conditions ask for. A run of programs always has them.
     #[inline(never)]
     fn update_quantities_and_programs(&mut self, observed: &Observed<'_>) {
         let targets = self.targets();

@@ -171,7 +171,7 @@ impl StepList {
         list
     }
 
-    /// Creates the conditions if the run needs any. They cost time for every event.
+    /// Creates the quantities if the run needs any. They cost time for every event.
     fn new_quantities(&self, plan: &Plan, mixed: &Scenario, quirks: Quirks) -> Option<Box<Quantities>> {
         let uses_condition = |step: &Step| matches!(step.when, When::Once(_)) || step.act.expects().is_some();
         let are_needed = plan.scenario.expect.is_some()
@@ -382,7 +382,7 @@ impl StepList {
         self.quantities.as_deref()
     }
 
-    /// Updates the conditions with an event, and with the targets after it.
+    /// Updates the quantities with an event, and with the targets after it.
     pub(super) fn update_quantities(&mut self, observed: &Observed<'_>, targets: Targets) {
         if let Some(quantities) = &mut self.quantities {
             quantities.observe(observed);

@@ -1,7 +1,7 @@
 //! The flags of `--report`, which writes the explanations of failures as Markdown. `output/bug_report.rs` does that.
 //!
 //! The pictures lie beside the report: `bug.md` gets `bug.svg`, `bug.2.svg` and so on. The *account* of a failure lists
-//! the few events that led to it, and a *cause* is a group of similar failures.
+//! the few events that led to it, and the output says "cause" for a group of similar failures.
 
 use clap::ValueHint;
 use raftbox_explain::failure::PICTURE_WIDTH;

@@ -1,7 +1,7 @@
 //! The flags that choose the output of a search, which runs many seeds: its format, and its reports for CI.
 //!
-//! A *cause* is a group of similar failures, and its *account* lists the few events that led to one of them. A *kept
-//! file* is a regression test from `raftbox keep`.
+//! The output says "cause" for a group of similar failures, and its *account* lists the few events that led to one of
+//! them. A *kept file* is a regression test from `raftbox keep`.
 
 use super::help_texts::VERBOSE;
 use super::output_options::Format;

@@ -3,9 +3,9 @@
 //! The command prints each object through a [`Value`], which sorts the keys.
 //!
 //! A *search* runs many seeds of the same code. It prints a [`Line`] for each failing seed, and ends with one
-//! [`Search`]. The *scope* of a result counts the requested faults and checks. A *cause* is a group of failures that
-//! differ only in details. The *account* of a failure lists the few events that led to it. A *guest* is a Raft node
-//! written for raftbox. A *program* is an ordinary server or test.
+//! [`Search`]. The *scope* of a result counts the requested faults and checks. The output says "cause" for a group of
+//! failures that differ only in details. The *account* of a failure lists the few events that led to it. A *guest* is a
+//! Raft node written for raftbox. A *program* is an ordinary server or test.
 
 use super::{events, state};
 use crate::Summary;

@@ -38,7 +38,7 @@ pub(super) const STALLED_DISK: &str = "stalled-disk";
 /// A behaviour that Raft allows, although a scenario expects another one.
 struct AllowedBehaviour {
     scenario: &'static str,
-    /// The *conditions* at the end of a correct run with this behaviour: conditions in the syntax of a scenario's
+    /// The conditions at the end of a correct run with this behaviour, in the syntax of a scenario's
     /// expectations. `S1` is a server, and `C1` a client.
     conditions: &'static [&'static str],
     description: &'static str,

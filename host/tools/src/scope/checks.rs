@@ -189,7 +189,7 @@ impl Scope {
         }
     }
 
-    /// Requires the log rules that the scenario's *conditions* depend on: the conditions that it expects or waits for.
+    /// Requires the log rules that the scenario's conditions depend on.
     ///
     /// Without a matching line, a condition would only compare zeros.
     fn add_rules_for_conditions(&mut self, scenario: &Scenario, programs: &Programs) {

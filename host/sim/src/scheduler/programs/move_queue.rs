@@ -161,10 +161,9 @@ impl MoveQueue {
         }
     }
 
-    /// Makes sure that the scheduler stops at the deadline. `Item::Timeout` does nothing else here, so its numbers mean
-    /// nothing. It is meant for the simulated clients of Raft nodes written for raftbox, and this cluster has none.
+    /// Makes sure that the scheduler stops at the deadline.
     fn wake_at_deadline(&self, timeline: &mut Timeline) {
-        timeline.schedule(self.deadline, Item::Timeout(0, 0, 0));
+        timeline.schedule(self.deadline, Item::MoveDeadline);
     }
 
     fn ignore(&mut self, queued: QueuedMove, reason: &str, step_list: &mut StepList) {

@@ -250,9 +250,7 @@ impl Operator {
         let at = timeline.now() + delay;
         if self.next_poll_at.is_none_or(|scheduled_at| at < scheduled_at) {
             self.next_poll_at = Some(at);
-            // `Item` is a public type of earlier releases, so it can get no variant for polls. `Item::Ask` is free
-            // here: it is meant for the simulated clients of Raft nodes written for raftbox, and this cluster has none.
-            timeline.schedule(at, Item::Ask(0, at));
+            timeline.schedule(at, Item::Poll(at));
         }
     }
 

@@ -1,7 +1,7 @@
 //! Decides when programs start, and what follows their exits.
 //!
 //! Each server and each client has its own machine. A scenario can make a machine wait for a time or for a *condition*,
-//! a condition such as a printed line. It can have a *setup*: a client that must succeed before the other clients
+//! such as a printed line. It can have a *setup*: a client that must succeed before the other clients
 //! start. It can also restart a server that exits, as a service manager does.
 //!
 //! The run may end when its last client has exited, or when the setup has failed.
@@ -44,7 +44,7 @@ impl WaitingMachine {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Starts {
     waiting: Vec<WaitingMachine>,
-    /// The conditions, while a machine waits. `StepList` has conditions too, but it stops updating them when the time
+    /// The quantities, while a machine waits. `StepList` has them too, but it stops updating them when the time
     /// for faults ends.
     quantities: Option<Box<Quantities>>,
     /// The machine of the setup, until that has succeeded.

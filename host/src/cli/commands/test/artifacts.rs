@@ -8,8 +8,8 @@
 //! | `failure.md` | its account; a Go or Rust test has none |
 //! | `failure.run` | the run of a cluster, which repeats without any sources |
 //!
-//! A *kept file* is a regression test from `raftbox keep`. A *cause* is a group of failures that differ only in
-//! details. The *account* of a failure lists the few events that led to it.
+//! A *kept file* is a regression test from `raftbox keep`. The output says "cause" for a group of failures that differ
+//! only in details. The *account* of a failure lists the few events that led to it.
 
 use crate::Error;
 use crate::cli::arguments::bug_report::BugReport;
