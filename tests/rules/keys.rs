@@ -77,8 +77,10 @@ pub(crate) fn keys(table: &str) -> Vec<Member> {
         "workloads" => words("program/client", "Workload, "),
         "replacements" => words("program/operator", "Replacement, "),
         "times" => forms("step", "enum When {"),
-        "quantities" => [forms("fact/quantity", "enum Quantity {"), forms("fact/quantity", "enum OfNode {")].concat(),
-        "relations" => forms("fact", "enum Relation {"),
+        "quantities" => {
+            [forms("condition/quantity", "enum Quantity {"), forms("condition/quantity", "enum OfNode {")].concat()
+        }
+        "relations" => forms("condition", "enum Relation {"),
         "faults" => {
             let with_group = |kind: Member| match kind.doc.starts_with("For ") {
                 true => kind,

@@ -43,7 +43,8 @@ fn reference(name: &str) -> Value {
     json!({ "$ref": format!("#/definitions/{name}") })
 }
 
-/// Returns the schema of a Rust type. Times, sizes and facts have forms of their own, so it accepts any value for them.
+/// Returns the schema of a Rust type. Times, sizes and conditions have forms of their own, so it accepts any value for
+/// them.
 fn schema_of(type_name: &str) -> Value {
     let inside = |opening: &str| type_name.strip_prefix(opening)?.strip_suffix('>');
     if let Some(inner) = inside("Option<") {
