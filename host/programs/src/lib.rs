@@ -67,7 +67,7 @@ pub use ending::{Ending, ProgramError};
 pub use files::{Disk, Questions, Recording, WrittenFile};
 pub use kernel::{Monitor, has_failpoints};
 pub use nanos::Nanos;
-pub use program::{Compiler, Outcome, Program, Usage, is_optimizing, set_waits_for_compiler};
+pub use program::{Compiler, Outcome, Program, Refusal, Usage, is_optimizing, set_waits_for_compiler};
 pub use rewrite::bundle::{add_program, custom_sections};
 pub use rewrite::lower::{LOWERING, Workspace, lower};
 pub use schedule::{Order, Schedule, interrupt};

@@ -487,7 +487,7 @@ fn failure_of_test(run: &Run, test: &str, reason: String) -> Failure {
     if let Some(path) = run.withheld_from(test) {
         return Failure::new(test, None, format!("it fails without {path}, which its pack lacks: {reason}"));
     }
-    match run.limit_of(test) {
+    match run.limit_of(test, test == WHOLE_PROGRAM) {
         Some(limit) => Failure::new(test, None, format!("it needs {}", limit.with_advice())),
         // A test has no events, so the number of its clock reads stands in for the event of a failure.
         None => Failure::new(test, Some(run.clock_reads), reason),

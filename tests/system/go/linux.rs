@@ -228,10 +228,12 @@ fn tests_for_linux_run_if_they_compile() {
         "--- PASS: TestReadsAnotherModule",
         "runs_linux_test.go:6: this is unix",
         "\nFAIL\texample.com/app/runs\t",
+        "\nTestStartsShell has no result: it needs to start a program",
     ];
     for line in lines {
         assert!(text.contains(line), "{line:?} is missing:\n{text}");
     }
+    assert!(!text.contains("TestOnLinux has no result"), "the limit of one test excuses no other:\n{text}");
     let (text, code) = test("-vet=off -skip=TestExit ./left");
     let lines =
         ["note: TestNeedsAnEarlierTest passes only after the tests before it", "--- FAIL: TestFailsAfterACrash"];

@@ -3,7 +3,7 @@
 //! `host/toolchain/go/children.go` builds Go's `os/exec` on them, and `kernel::family` has the process table. No call
 //! waits: a parent polls the pipe from `process_exit`, and then reaps the child with `process_status`.
 
-use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno, to_value_or_errno, with_memory};
+use super::abi::{Caller, RAFTBOX, memory_and_process, running_test, to_errno, to_value_or_errno, with_memory};
 use crate::errno::{Errno, SyscallResult};
 use crate::memory::{Buffer, GuestPtr, Memory};
 use crate::process::Process;
@@ -13,7 +13,8 @@ use wasmtime::Linker;
 /// Starts a process in the folder `cwd_fd`, like `posix_spawn`. Returns its pid.
 ///
 /// `strings` has the path, `arg_count` arguments and the environment, each with a final 0: `/bin/kv\0kv\0-v\0A=1\0`.
-/// `fds` is the list of descriptors that the child inherits. Its `len` counts descriptors, not bytes.
+/// `fds` is the list of descriptors that the child inherits. Its `len` counts descriptors, not bytes. `test` makes the
+/// call.
 fn spawn(
     process: &mut Process,
     memory: &Memory<'_>,
@@ -21,6 +22,7 @@ fn spawn(
     arg_count: u32,
     fds: Buffer,
     cwd_fd: u32,
+    test: Option<&str>,
 ) -> SyscallResult<u32> {
     // A server of a simulated cluster, which has a `machine`, cannot start child processes. So it is harmless that
     // servers built by release 0.1.3 pass other arguments.
@@ -35,7 +37,26 @@ fn spawn(
 
     let (encoded_fds, _) = memory.read(fds.ptr, fds.len.saturating_mul(4))?.as_chunks();
     let inherited_fds: Vec<u32> = encoded_fds.iter().copied().map(u32::from_le_bytes).collect();
-    process.start_child(cwd_fd, &path, Arguments { args, environment }, &inherited_fds)
+    process.start_child(cwd_fd, &path, Arguments { args, environment }, &inherited_fds, test)
+}
+
+/// The import around [`spawn`].
+fn start_process(
+    mut caller: Caller<'_>,
+    strings_ptr: u32,
+    strings_len: u32,
+    arg_count: u32,
+    fds_ptr: u32,
+    fd_count: u32,
+    cwd_fd: u32,
+) -> wasmtime::Result<i32> {
+    let test = running_test(&caller);
+    let strings = Buffer::new(GuestPtr::new(strings_ptr), strings_len);
+    let fds = Buffer::new(GuestPtr::new(fds_ptr), fd_count);
+
+    let (memory, process) = memory_and_process(&mut caller);
+    let result = spawn(process, &memory, strings, arg_count, fds, cwd_fd, test.as_deref());
+    to_value_or_errno(result, caller.data_mut())
 }
 
 /// Converts the number of a signal, of which only the lowest byte counts.
@@ -51,14 +72,10 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         u32::from(path.is_ok_and(|path| process.kernel.executables.find(path).is_some()))
     })?;
 
+    linker.func_wrap(RAFTBOX, "start_process", start_process)?;
+
     // The first word of each line converts the result for the program. A signed `pid` selects processes as in `kill`.
     with_memory!(linker, |process, memory|
-        to_value_or_errno start_process(
-            strings_ptr: GuestPtr, strings_len: u32, arg_count: u32, fds_ptr: GuestPtr, fd_count: u32, cwd_fd: u32
-        ) => {
-            let strings = Buffer::new(strings_ptr, strings_len);
-            spawn(process, memory, strings, arg_count, Buffer::new(fds_ptr, fd_count), cwd_fd)
-        };
         to_value_or_errno process_exit(pid: i32) =>
             process.kernel.family.exit_pipe(process.pid, pid).map(|pipe| process.descriptors.add(pipe));
         to_value_or_errno process_ended(pid: i32) => process.kernel.family.exited_child(process.pid, pid);

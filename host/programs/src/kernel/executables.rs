@@ -91,7 +91,12 @@ impl Kernel {
     }
 
     /// Checks that the program at a path can start now. Returns its index, and the path of its stub file if it has one.
-    pub(crate) fn check_executable(&mut self, cwd: InodeId, path: &str) -> SyscallResult<(usize, Option<String>)> {
+    pub(crate) fn check_executable(
+        &mut self,
+        cwd: InodeId,
+        path: &str,
+        test: Option<&str>,
+    ) -> SyscallResult<(usize, Option<String>)> {
         let resolved = self.files.find(cwd, path, true).ok();
         let inode = resolved.as_ref().and_then(|resolved| resolved.inode);
         let program_in_stub = inode.and_then(|inode| self.read_stub_file(inode));
@@ -110,7 +115,7 @@ impl Kernel {
 
         let Some(program) = program else {
             let reason = "only the test itself, and programs of its module that its sources name, can start";
-            self.note_limit_of_test(MachineLimit::OtherProgram);
+            self.note_refusal(MachineLimit::OtherProgram, test);
             return self.refuse_start(path, reason);
         };
         let Executable { name, errors } = &self.executables.all[program];

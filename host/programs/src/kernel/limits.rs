@@ -13,6 +13,7 @@ use super::Kernel;
 use super::machine::DiskData;
 use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
+use crate::program::Refusal;
 use raftbox_observe::host_line::MachineLimit;
 
 /// The most bytes of data in the files of a test.
@@ -26,6 +27,8 @@ const BLOCK_BYTES: u64 = 4096;
 pub(crate) struct Limits {
     /// The limits that the programs of this machine have reached, in order.
     pub(crate) reached: Vec<MachineLimit>,
+    /// The calls that a limit has made fail, in order.
+    pub(crate) refusals: Vec<Refusal>,
     /// It begins at 0, because earlier boots can have filled the disk.
     bytes_until_measure: u64,
 }
@@ -49,9 +52,10 @@ impl Kernel {
     }
 
     /// Reports a limit that has made a call of a test fail. The error of that call says enough, so it prints nothing.
-    pub(super) fn note_limit_of_test(&mut self, limit: MachineLimit) {
-        if self.machine.is_none() && !self.quirks.fewer_limits && !self.limits.reached.contains(&limit) {
-            self.limits.reached.push(limit);
+    pub(super) fn note_refusal(&mut self, limit: MachineLimit, test: Option<&str>) {
+        let refusal = Refusal { limit, test: test.map(str::to_owned) };
+        if self.machine.is_none() && !self.quirks.fewer_limits && !self.limits.refusals.contains(&refusal) {
+            self.limits.refusals.push(refusal);
         }
     }
 
@@ -60,7 +64,7 @@ impl Kernel {
     /// Libraries probe for such calls while they start, and do without them. So only the call of a test is a limit.
     pub(crate) fn refuse_call(&mut self, name: &str, test: Option<&str>) -> SyscallResult {
         if test.is_some() {
-            self.note_limit_of_test(MachineLimit::SystemCall);
+            self.note_refusal(MachineLimit::SystemCall, test);
         }
         self.console.refuse(name, test)
     }

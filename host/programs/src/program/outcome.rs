@@ -35,12 +35,23 @@ pub struct Outcome {
     /// The limits of the simulated machine that it has reached. Each has the names of the tests in that instance,
     /// joined by `", "`, or an empty string if they are unknown.
     pub limits: Vec<(String, MachineLimit)>,
+    /// The calls that a limit has made fail. Each has names as in `limits`.
+    pub refusals: Vec<(String, Refusal)>,
     /// The hidden or ignored files that it has looked for, and that its pack lacks. Each has names as in `limits`.
     pub withheld: Vec<(String, String)>,
     /// The files that it wrote, if the settings ask for them.
     pub files: Vec<WrittenFile>,
     /// The reports of its own assertions, once they are taken out of its output.
     pub assertions: raftbox_check::assertions::Counts,
+}
+
+/// A call that has failed because the simulated machine lacks something. It concerns only the test that made it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Refusal {
+    /// The limit of the machine.
+    pub limit: MachineLimit,
+    /// The Go test that made the call, if the stack has shown it.
+    pub test: Option<String>,
 }
 
 impl Outcome {
@@ -55,6 +66,7 @@ impl Outcome {
     pub fn add(&mut self, other: &Self, test: &str) {
         self.raft.extend(other.raft.iter().map(|(_, judged)| (test.to_owned(), judged.clone())));
         self.limits.extend(other.limits.iter().map(|(_, limit)| (test.to_owned(), *limit)));
+        self.refusals.extend(other.refusals.iter().map(|(_, refusal)| (test.to_owned(), refusal.clone())));
         self.withheld.extend(other.withheld.iter().map(|(_, path)| (test.to_owned(), path.clone())));
         self.time += other.time;
         self.clock_reads += other.clock_reads;
@@ -63,10 +75,17 @@ impl Outcome {
         self.loops.extend(other.loops.iter().cloned());
     }
 
-    /// Returns the last limit that the instance of a test has reached.
+    /// Returns the last limit that the instance of a test has reached, or else one that has refused a call of that
+    /// test. A failure of the whole program can follow from the call of any test.
     #[must_use]
-    pub fn limit_of(&self, test: &str) -> Option<MachineLimit> {
-        find_for_test(&self.limits, test).copied()
+    pub fn limit_of(&self, test: &str, is_whole_program: bool) -> Option<MachineLimit> {
+        let top_level_test = test.split('/').next();
+        let concerns_test = |(instance, refusal): &&(String, Refusal)| match &refusal.test {
+            Some(caller) if !is_whole_program => top_level_test == Some(caller),
+            _ => can_have_run(instance, test),
+        };
+        let refused = self.refusals.iter().rfind(concerns_test).map(|(_, refusal)| refusal.limit);
+        find_for_test(&self.limits, test).copied().or(refused)
     }
 
     /// Returns a withheld file that the instance of a test has looked for.
@@ -86,6 +105,11 @@ impl Outcome {
 
 /// Returns the last item of an instance that can have run a test.
 fn find_for_test<'a, T>(items: &'a [(String, T)], test: &str) -> Option<&'a T> {
-    let found = items.iter().rfind(|(tests, _)| tests.is_empty() || tests.split(", ").any(|name| name == test));
+    let found = items.iter().rfind(|(tests, _)| can_have_run(tests, test));
     found.map(|(_, item)| item)
+}
+
+/// Whether an instance with the names `tests` can have run a test.
+fn can_have_run(tests: &str, test: &str) -> bool {
+    tests.is_empty() || tests.split(", ").any(|name| name == test)
 }
