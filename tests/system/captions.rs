@@ -14,12 +14,11 @@ use raftbox_explain::view::{Recording, View};
 use raftbox_observe::nodes::State;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::step::{Act, Name, Step, Target, When};
-use raftbox_scenario::teaching::Lesson;
 use raftbox_scenario::teaching::challenge::{CHALLENGES, Challenge};
 use raftbox_teaching::film::followed_write::FollowedWrite as Subject;
 use raftbox_teaching::film::line::{FilmLine as Told, Weight};
 use raftbox_teaching::film::{Film, Speed};
-use raftbox_test_support::situations::{Ready, guests};
+use raftbox_test_support::situations::{Ready, guests, told};
 use raftbox_test_support::{header, on_all_cores, recorded, recorded_by};
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -207,12 +206,10 @@ fn unexpected(scenario: &Scenario, seed: u64) -> Vec<Step> {
 
 #[test]
 fn each_caption_is_true_in_each_frame_also_after_unexpected_acts() {
-    // Collect each scenario of the tour, the lessons and the challenges, with the steps of its solution if it has one.
+    // Collect each scenario of the tour, the situations and the challenges, with the steps of its solution if it has one.
     let mut runs = vec![("tour".to_owned(), Vec::new())];
-    for (_, lesson) in Lesson::all() {
-        let shown: BTreeSet<String> = lesson.beats().map(|beat| beat.run.clone()).collect();
-        runs.extend(shown.into_iter().map(|shown| (shown, Vec::new())));
-    }
+    let situations = told().into_iter().map(|(name, _)| name).filter(|name| !name.starts_with("lab-"));
+    runs.extend(situations.map(|name| (name, Vec::new())));
     let challenges = CHALLENGES.iter().map(|(name, _)| Challenge::built_in(name).unwrap());
     runs.extend(challenges.map(|challenge| (challenge.scenario(), challenge.goal.by)));
     let read = |(name, _): &(String, _)| (name.clone(), Scenario::built_in(name, None).unwrap());

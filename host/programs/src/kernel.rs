@@ -34,6 +34,7 @@ mod monitor;
 mod sharing;
 
 pub use failpoints::has_failpoints;
+pub use limits::Refusal;
 pub use monitor::Monitor;
 
 use crate::clock::{Clock, NEVER, START, Skew, WALL};

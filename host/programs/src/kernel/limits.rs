@@ -13,7 +13,6 @@ use super::Kernel;
 use super::machine::DiskData;
 use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
-use crate::program::Refusal;
 use raftbox_observe::host_line::MachineLimit;
 
 /// The most bytes of data in the files of a test.
@@ -31,6 +30,15 @@ pub(crate) struct Limits {
     pub(crate) refusals: Vec<Refusal>,
     /// It begins at 0, because earlier boots can have filled the disk.
     bytes_until_measure: u64,
+}
+
+/// A call that has failed because the simulated machine lacks something. It concerns only the test that made it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Refusal {
+    /// The limit of the machine.
+    pub limit: MachineLimit,
+    /// The Go test that made the call, if the stack has shown it.
+    pub test: Option<String>,
 }
 
 impl Kernel {

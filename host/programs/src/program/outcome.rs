@@ -5,6 +5,7 @@
 
 use crate::ending::Ending;
 use crate::files::WrittenFile;
+use crate::kernel::Refusal;
 use crate::nanos::Nanos;
 use crate::schedule::interrupt;
 use raftbox_event::trace::Digest;
@@ -43,15 +44,6 @@ pub struct Outcome {
     pub files: Vec<WrittenFile>,
     /// The reports of its own assertions, once they are taken out of its output.
     pub assertions: raftbox_check::assertions::Counts,
-}
-
-/// A call that has failed because the simulated machine lacks something. It concerns only the test that made it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refusal {
-    /// The limit of the machine.
-    pub limit: MachineLimit,
-    /// The Go test that made the call, if the stack has shown it.
-    pub test: Option<String>,
 }
 
 impl Outcome {
