@@ -58,6 +58,10 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
 }
 
 fn to_json(header: &Header) -> Value {
+    // No user sets these fields. If they change a run, its events show that.
+    let mut header = header.clone();
+    header.plan.scenario.election = None;
+    header.plan.scenario.has_rules_of_0_1_7 = false;
     serde_json::to_value(header).expect("every field has a JSON form")
 }
 
@@ -77,5 +81,20 @@ fn collect_changed_keys(path: &str, first: &Value, second: &Value, changed: &mut
     } else {
         let key = path.strip_prefix("plan.").unwrap_or(path).to_owned();
         changed.push(ChangedKey { key, first: first.clone(), second: second.clone() });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use raftbox_event::units::Span;
+    use raftbox_scenario::plan::Plan;
+
+    #[test]
+    fn only_the_keys_of_users_make_plans_differ() {
+        let json = |scenario| to_json(&Header::by(Plan { scenario, seed: 1, interventions: Vec::new() }, Vec::new()));
+        let usual = json(Scenario::default());
+        assert_eq!(usual, json(Scenario { election: Some(Span(1)), has_rules_of_0_1_7: true, ..Scenario::default() }));
+        assert_ne!(usual, json(Scenario { nodes: 9, ..Scenario::default() }));
     }
 }
