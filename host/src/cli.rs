@@ -17,7 +17,7 @@
 //! | `arguments` | the flags of each command, with their help |
 //! | `batch` | the state that the searches of one `raftbox test` share |
 //! | `results` | the values that the printers show. All formats of a result show the same value |
-//! | `exit_code`, `interrupts` | the exit codes, and the handling of Ctrl-C |
+//! | `exit_code`, `deadline`, `interrupts` | the exit codes, the end of a budget, and the handling of Ctrl-C |
 //! | `script_files` | the files of a Raft in JavaScript |
 //! | [`serve`] | the web server of `raftbox serve` |
 //!
@@ -35,6 +35,7 @@
 mod arguments;
 mod batch;
 mod commands;
+mod deadline;
 mod dispatch;
 mod exit_code;
 mod interrupts;
@@ -45,6 +46,7 @@ pub mod serve;
 mod work;
 
 pub use crate::environment::Environment;
+pub use crate::progress::{WatchedOutput, start_progress_lines};
 pub use crate::site::page_data;
 pub use interrupts::{Signal, interrupt, signal};
 
@@ -96,7 +98,6 @@ pub fn main_with(
 ) -> u8 {
     let words = Vec::from_iter(args.into_iter().skip(1).map(Into::<OsString>::into));
     interrupts::reset();
-    crate::progress::log_builds();
 
     // A failed write to `out` must not keep the command from writing its files, so its error comes at the end.
     let out = &mut DeferredErrors::new(out);

@@ -79,6 +79,7 @@ impl<'a> Target<'a> {
 
         let digest = file.map(|file| file.head.digest);
         let key = format!("{} {files_key} {digest:?} {property:?}", String::from_utf8_lossy(&header.bytes()));
+        let _progress = environment.show_progress(&format!("running seed {}", header.plan.seed));
         let (events, violation) = record_events(nodes, header, file, property, Memo::new(&environment.builds(), &key))?;
 
         let failure = violation.as_ref().map(|violation| violation.event);
@@ -104,10 +105,11 @@ impl<'a> Target<'a> {
 
         let mut refusal = None;
         for variant in self.variants.iter().copied() {
-            let progress = environment.show_progress(&format!("compiling {}", describe(variant)));
+            let progress = environment.show_build(&format!("compiling {}", describe(variant)));
             let builds = (self.build)(variant)?;
             drop(progress);
 
+            let _progress = environment.show_progress(&format!("recording the run with {}", describe(variant)));
             match Session::record(Rc::clone(&subject), builds, included, &compile) {
                 Ok(session) => {
                     let choice = Choice { variant, refusal, sources_hash: hash_sources(&session) };

@@ -4,7 +4,7 @@
 //! of it affects a run. In a checkout of raftbox's repository, the command can build its web page.
 
 use crate::Error;
-use crate::progress::BuildProgress;
+use crate::progress::Wait;
 use raftbox_programs::{Compiler, Program};
 use raftbox_tools::error::wrong;
 use std::io;
@@ -53,20 +53,25 @@ impl Environment {
         self.cache.clone().unwrap_or_else(|| std::env::temp_dir().join("raftbox"))
     }
 
-    /// Shows a phase of a build, such as "compiling server", until the result is dropped.
-    pub(crate) fn show_progress(&self, phase: &str) -> BuildProgress {
-        if self.progress { BuildProgress::on_terminal(phase) } else { BuildProgress::in_log(phase) }
+    /// Shows a phase of the work, such as "explaining seed 7", until the result is dropped.
+    pub(crate) fn show_progress(&self, phase: &str) -> Wait {
+        if self.progress { Wait::with_spinner(phase) } else { Wait::with_lines(phase) }
     }
 
-    /// Like [`Self::show_progress`], but draws no spinner. This is for cargo, which shows its own on a terminal.
-    pub(crate) fn log_progress(&self, phase: &str) -> BuildProgress {
-        if self.progress { BuildProgress::default() } else { BuildProgress::in_log(phase) }
+    /// Like [`Self::show_progress`], for a build. Its time counts against no budget.
+    pub(crate) fn show_build(&self, phase: &str) -> Wait {
+        self.show_progress(phase).of_build()
+    }
+
+    /// Like [`Self::show_build`], but draws no spinner. This is for cargo, which shows its own on a terminal.
+    pub(crate) fn log_progress(&self, phase: &str) -> Wait {
+        if self.progress { Wait::without_lines() } else { Wait::with_lines(phase) }.of_build()
     }
 
     /// Compiles a module to machine code, or loads it from the cache. `name` is its name in messages.
     pub(crate) fn compile(&self, name: &str, module: &[u8]) -> Result<Program, Error> {
         let _progress =
-            self.show_progress(&format!("compiling {name} to machine code, {} MB", module.len().div_ceil(1_000_000)));
+            self.show_build(&format!("compiling {name} to machine code, {} MB", module.len().div_ceil(1_000_000)));
         let cache = self.cache.as_deref();
         let compiler = match &*std::env::var_os(COMPILER_VARIABLE).unwrap_or_default().to_string_lossy() {
             "" => None,

@@ -3,7 +3,7 @@
 #[cfg(unix)]
 mod descendants;
 
-use raftbox::cli::{Environment, Signal, main_with, signal};
+use raftbox::cli::{Environment, Signal, WatchedOutput, main_with, signal, start_progress_lines};
 use std::io::{BufWriter, Write as _};
 use std::process::ExitCode;
 
@@ -38,9 +38,11 @@ fn handle_signals() {
 fn main() -> ExitCode {
     raftbox_sim::bug::exit_on_panic();
     handle_signals();
-    let mut out = BufWriter::with_capacity(1 << 16, anstream::AutoStream::auto(std::io::stdout().lock()));
+    start_progress_lines();
+    let mut out =
+        BufWriter::with_capacity(1 << 16, WatchedOutput(anstream::AutoStream::auto(std::io::stdout().lock())));
     // Progress bars write to the error output from other threads, so it is not locked.
-    let mut err = anstream::AutoStream::auto(std::io::stderr());
+    let mut err = WatchedOutput(anstream::AutoStream::auto(std::io::stderr()));
     let code = main_with(std::env::args_os(), &Environment::of_this_process(), &mut out, &mut err);
     // The reader may have closed the pipe, which is no error.
     drop(out.flush());

@@ -61,6 +61,6 @@ pub(crate) use keep::KeptSchedule;
 #[cfg(feature = "cli")]
 pub(crate) use kept_test::KeptTest;
 pub(crate) use needs::FailureCondition;
-pub(crate) use private_inputs::{PrivateInput, Trials};
+pub(crate) use private_inputs::{PrivateInput, Stop, Trials};
 pub(crate) use runner::{Compiled, RunObserver, Runner};
-pub(crate) use shrink::ShrunkFailure;
+pub(crate) use shrink::{Shrinking, ShrinkingStatus, ShrunkFailure};

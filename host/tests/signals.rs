@@ -89,6 +89,14 @@ fn an_interrupted_hunt_is_no_success_and_its_files_are_complete() {
 }
 
 #[test]
+fn a_budget_alone_searches_on_and_shows_its_progress() {
+    let mut hunt = Hunt::start(&["calm", "--for", "1s", "--budget", "24h", "--jobs", "1"]);
+    hunt.signal_after(" s, still searching: ", "INT");
+    let (text, code) = hunt.end();
+    assert!(code == 130 && text.contains("seeds from 0") && text.ends_with("; interrupted\n"), "{code}: {text}");
+}
+
+#[test]
 fn the_second_interrupt_ends_long_seeds_and_still_prints_the_result() {
     // The first interrupt can arrive before any seed has started. Then the command has nothing to wait for and exits,
     // so the test starts it again.
@@ -227,6 +235,7 @@ fn a_violation_outlasts_the_interrupt_of_its_account() {
         for (command, flags, verdict) in [
             ("cluster", &["--seeds=0..4"][..], "FAIL\t"),
             ("cluster", &["--seeds=1", "--verbose"], "FAIL\t"),
+            ("cluster", &["--seeds=1", "--verbose", "--budget=24h"], "FAIL\t"),
             ("cluster", &["--seeds=1", "--verbose", "--twice"], "FAIL\t"),
             ("cluster", &["--seeds=1", "--verbose", "--ledger", &ledger], "FAIL\t"),
             ("cluster", &["--seeds=1", "--verbose", "--out", &saved], "FAIL\t"),

@@ -44,6 +44,7 @@ fn search(ledger: &Path) -> Result<Summary, Error> {
         inputs: None,
         probes: None,
         forecast: None,
+        is_compiling: || false,
         about: Default::default(),
         run_name: "planted".into(),
         secrets: Default::default(),

@@ -25,17 +25,17 @@ crash = { every = '1s', lasts = '10ms' }
 clock = { every = '500ms', jump = '1s', drift = 0 }
 ";
 /// The kept file. It is named after the violated property.
-const KEPT: &str = "raftbox-kept/programs-end-well.toml";
+pub(crate) const KEPT: &str = "raftbox-kept/programs-end-well.toml";
 
 /// A cluster with its own cache, and so with its own last failure.
-struct Project {
-    folder: Folder,
+pub(crate) struct Project {
+    pub(crate) folder: Folder,
     /// The last failure is remembered for the working directory, so no other test may change that directory meanwhile.
     _current_folder: RwLockReadGuard<'static, ()>,
 }
 
 impl Project {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let folder = Folder::new();
         folder.write("cluster.toml", CLUSTER);
         folder.write("server.wasm", wat::parse_str(fails_after_a_restart()).unwrap());
@@ -50,7 +50,7 @@ impl Project {
     }
 
     /// Runs a command, in which `@` stands for the folder, and checks its exit code. Returns its errors and its output.
-    fn run(&self, line: &str, expected_code: u8) -> String {
+    pub(crate) fn run(&self, line: &str, expected_code: u8) -> String {
         let words = Vec::from_iter(line.split(' ').map(|word| word.replace('@', &self.folder.path(""))));
         let environment = Environment { cache: Some(self.folder.path("cache").into()), ..environment() };
         let (out, err, code) = brief_streams(&environment, &Vec::from_iter(words.iter().map(String::as_str)));
@@ -59,7 +59,7 @@ impl Project {
         text
     }
 
-    fn fix_server(&self) {
+    pub(crate) fn fix_server(&self) {
         self.folder.write("server.wasm", module(r#"(func (export "_start") (call $sleep (i64.const 3600000000000)))"#));
     }
 }

@@ -3,6 +3,7 @@
 mod accounts;
 mod aimed;
 mod answer;
+mod budgets;
 mod bugs;
 mod builds;
 mod cli;

@@ -74,12 +74,12 @@ fn a_ledger_remembers_failed_seeds_after_a_fix_and_under_another_path() {
     }
 }
 
-/// Removes the real time from a report.
+/// Removes the real time and the CPU time from a report.
 fn without_times(report: &str) -> String {
     let is_timed = |line: &&str| line.starts_with("speed ") || line.starts_with("ledger ");
     let lines = report.lines().filter(|line| !is_timed(line)).map(|line| line.split(", on ").next().unwrap());
     let words = lines.flat_map(|line| line.split([' ', ',']));
-    let is_kept = |word: &&str| !["time", "\"wall", "\"seconds"].iter().any(|time| word.starts_with(time));
+    let is_kept = |word: &&str| !["time", "\"wall", "\"cpu_us", "\"seconds"].iter().any(|time| word.starts_with(time));
     words.filter(is_kept).collect::<Vec<_>>().join(" ")
 }
 

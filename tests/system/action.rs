@@ -244,7 +244,7 @@ fn a_kept_failure_fails_a_cold_job_and_its_fix_passes_with_the_caches() {
     let warm = repository.run_action(&[release[0], release[1], ("fresh-seeds", "true")]);
     assert!(!warm.has_failed && warm.has_cache_hits() == [true, true], "{}", warm.log);
     assert!(warm.log.contains("was reached in 3 of 3 seeds, and none failed"), "{}", warm.log);
-    assert!(warm.log.contains("the budget ended") && !warm.log.contains("cluster.toml, seeds 0 to"), "{}", warm.log);
+    assert!(warm.log.contains("the budget ended") && !warm.log.contains("cluster.toml, seeds from 0"), "{}", warm.log);
     assert_eq!(shell(&repository.path("uploads/raftbox"), "ls"), "junit.xml\n");
     assert_eq!(warm.read("uploads/raftbox/junit.xml").matches("<testcase ").count(), 2);
 }

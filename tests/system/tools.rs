@@ -20,9 +20,9 @@ pub(crate) fn output(command: &mut Command) -> (String, i32) {
     (text, code)
 }
 
-/// Whether a line only says that a build goes on, or what a seed costs. Such lines depend on the speed of the machine.
+/// Whether a line only says that the command is still at work. Such lines depend on the speed of the machine.
 fn is_progress(line: &str) -> bool {
-    line.starts_with("after ") && (line.contains(" s, still ") || line.contains(" s: a seed simulates "))
+    line.starts_with("after ") && line.contains(" s, still ")
 }
 
 /// Go's build cache, if Go is installed. Go would move it with `XDG_CACHE_HOME`, and compile its library again.

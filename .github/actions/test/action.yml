@@ -16,7 +16,7 @@ inputs:
     description: Further files and flags for `raftbox test`, separated by spaces
     default: ""
   budget:
-    description: Real time for each search, after the builds and the kept files
+    description: Real time for each search and the explanation of its failures, without builds and kept files
     default: 5m
   fresh-seeds:
     description: With `true`, each run searches other seeds. With `false`, it begins at seed 0

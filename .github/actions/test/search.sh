@@ -5,7 +5,6 @@ root=$RUNNER_TEMP/raftbox
 echo "$root/bin" >> "$GITHUB_PATH"
 
 flags=(--budget "$BUDGET" --annotate --artifacts "$root/artifacts")
-[[ " $ARGUMENTS" == *[[:space:]]--seed* ]] || flags+=(--seeds 0..1000000000)
 case $FRESH_SEEDS in
   true) flags+=(--fresh-seeds) ;;
   false) ;;

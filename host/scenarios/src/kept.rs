@@ -21,6 +21,7 @@ use crate::{Pace, reader, schedule};
 use raftbox_event::units::{Size, Span};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::ops::Not;
 use toml::Table;
 
 /// The name of the table.
@@ -34,6 +35,9 @@ pub struct Kept {
     pub property: String,
     /// The number of seeds that `raftbox test` runs, from seed 0 on.
     pub seeds: u64,
+    /// Whether `keep` ended before it had measured the file. Its seeds can then miss the bug, and a pass says so.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub unmeasured: bool,
     /// The cluster file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster: Option<String>,
@@ -189,6 +193,7 @@ impl Kept {
         let keys_of_tests = Self {
             property: self.property.clone(),
             seeds: self.seeds,
+            unmeasured: self.unmeasured,
             test: self.test.clone(),
             folder: self.folder.clone(),
             must_run: self.must_run.clone(),
@@ -198,8 +203,8 @@ impl Kept {
             ..Self::default()
         };
         if *self != keys_of_tests {
-            let what = "a test has only the keys `property`, `seeds`, `test`, `folder`, `must_run`, `needs_env`, \
-                `needs_files` and `schedule`";
+            let what = "a test has only the keys `property`, `seeds`, `unmeasured`, `test`, `folder`, `must_run`, \
+                `needs_env`, `needs_files` and `schedule`";
             return wrong_key("test", what);
         }
         Ok(())

@@ -109,6 +109,7 @@ impl<G: Guest + Clone> Campaign<Native<G>> {
             inputs: None,
             probes: None,
             forecast: None,
+            is_compiling: || false,
             about: About { name: self.scenario.name.clone(), ..About::default() },
             run_name: String::new(),
             secrets: Secrets::default(),

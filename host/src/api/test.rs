@@ -6,7 +6,7 @@
 use crate::environment::Environment;
 use crate::scheduling::Scheduling;
 use crate::subject::{GoTests, Module, Subject};
-use crate::test::{Compiled, RunObserver, Runner, build, count};
+use crate::test::{Compiled, RunObserver, Runner, Shrinking, build, count};
 use crate::test_binary::{Binary, Language};
 use crate::tool::Tool;
 use crate::{Error, Outcome, Search, pack};
@@ -130,9 +130,10 @@ impl Test {
     /// these. With `--shrink`, that command prints the steps around them. Returns `None` if the seed passes.
     pub fn shrink(&self, seed: u64) -> Result<Option<String>, Error> {
         self.with_runners(seed, |runners| {
-            let never_cancelled = AtomicBool::new(false);
+            let threads = raftbox_tools::hunt::cores();
+            let shrinking = Shrinking { threads, cancelled: &AtomicBool::new(false), progress: &|_| () };
             for runner in runners {
-                if let Some(shrunk) = runner.shrink(seed, raftbox_tools::hunt::cores(), &never_cancelled)? {
+                if let Some(shrunk) = runner.shrink(seed, &shrinking)? {
                     return Ok(Some(shrunk.command));
                 }
             }

@@ -10,7 +10,8 @@ use crate::test::KeptTest;
 use quick_junit::TestSuite;
 use raftbox_debug::cover::Coverage;
 use raftbox_tools::masking::Secrets;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
 
 #[derive(Debug, Default)]
 struct Results {
@@ -18,6 +19,8 @@ struct Results {
     suites: Vec<TestSuite>,
     failures: Vec<LastFailure>,
     secrets: Secrets,
+    /// The rest of the budget of the first failing search, if that had a budget.
+    time_for_artifacts: OnceLock<Option<Duration>>,
 }
 
 /// One search's access to its batch.
@@ -90,6 +93,15 @@ impl Batch {
 
     pub(crate) fn add_failure(&self, failure: &LastFailure) {
         self.results().failures.push(failure.clone());
+    }
+
+    /// Takes the rest of the budget of a failing search. The artifacts show the first one, so later ones do not count.
+    pub(crate) fn offer_time_for_artifacts(&self, time_left: Option<Duration>) {
+        self.results().time_for_artifacts.get_or_init(|| time_left);
+    }
+
+    pub(crate) fn time_for_artifacts(&self) -> Option<Duration> {
+        *self.results().time_for_artifacts.get()?
     }
 
     /// Returns the failure of each search that has one, in their order.

@@ -84,7 +84,7 @@ fn run_command(
         Command::Merge(args) => merge::run(&args, environment, out, err),
         Command::Conformance(args) => conformance::run(&args, environment, out, err),
         Command::Shrink(args) => shrink::run(&args, environment, out, err),
-        Command::Keep(args) => keep::run(&args, environment, out, err),
+        Command::Keep(args) => keep::run(&args, environment, out),
         Command::Check(args) => check::run(&args, environment, out),
         Command::Show(args) => show::run(&args, environment, out, err),
         Command::Debug(args) => debug::run(&args, environment, out, err),

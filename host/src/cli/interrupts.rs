@@ -4,6 +4,7 @@
 //! The first Ctrl-C waits for the running seeds. The second one ends them, and so does a signal to terminate, because a
 //! CI system soon kills the process. A third one ends the process at once.
 
+use super::deadline;
 use crate::Error;
 use crate::environment::ENDS_SEEDS;
 use raftbox_tools::search::Conclusion;
@@ -57,6 +58,8 @@ pub fn signal(signal: Signal) -> bool {
     if earlier_count == 0 {
         FIRST_EXIT_CODE.store(signal.code(), Ordering::Relaxed);
         IS_RECEIVED.store(true, Ordering::Relaxed);
+        // This comes before `ENDS_SEEDS`, so that work takes the abort of its run for no error.
+        deadline::pass_on_signal();
         raftbox_programs::set_waits_for_compiler(false);
     }
     if earlier_count > 0 || signal == Signal::Terminate || FIRST_ENDS_SEEDS.load(Ordering::Relaxed) {
@@ -88,8 +91,12 @@ pub(crate) fn received() -> Option<Signal> {
     [Signal::Interrupt, Signal::Terminate].into_iter().find(|signal| signal.code() == first)
 }
 
-/// Returns a flag that the first signal sets. Shrinking and similar work poll it, and then return their best result so
-/// far.
+/// Whether there was a signal. Unlike [`received`], this does not declare that the command handles signals.
+pub(crate) fn has_arrived() -> bool {
+    IS_RECEIVED.load(Ordering::Relaxed)
+}
+
+/// Returns a flag that the first signal sets. Work that a budget also ends takes the flag of its `Deadline` instead.
 pub(crate) fn stop_flag() -> &'static AtomicBool {
     start_handling();
     &IS_RECEIVED

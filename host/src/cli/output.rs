@@ -17,7 +17,7 @@
 //! | `junit`, `annotation` | reports for CI |
 //! | `totals` | the last line of a `test` with several files |
 //! | `measure`, `cover` | measurements, and the lines that ran |
-//! | `waiting`, `cost` | progress |
+//! | `cost` | the note on the cost of a seed |
 //! | `calm_run`, `homework`, `glossary`, `test_run` | the results of `init`, `lesson --check`, `help` and a test |
 //! | each file with the name of a command | the result of that command |
 //! | `paint`, `screen`, `deferred` | colours, text that fits a screen, and an output that may fail |
@@ -67,5 +67,4 @@ pub(crate) mod state;
 pub(crate) mod test_run;
 pub(crate) mod text;
 pub(crate) mod totals;
-pub(crate) mod waiting;
 pub(crate) mod workshop;

@@ -17,15 +17,16 @@ use raftbox_scenario::Pace;
 use raftbox_scenario::kept::Kept;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::situation::Situation;
+use raftbox_sim::engine::Abort;
 use raftbox_sim::engine::wasmtime::Wasmtime;
 use raftbox_tools::keep::cluster::{Candidate, Found, find_situation, measure_row};
-use raftbox_tools::keep::{Limits, Measured, Stop};
+use raftbox_tools::keep::{Limits, Measured};
 use std::path::Path;
 use std::rc::Rc;
 
 impl Nodes {
     /// Finds and measures the situation in which these nodes most often fail in the same way as `run`.
-    pub(crate) fn find_situation(&self, run: (&Header, &Breach), limits: Limits<'_>) -> Result<Found, Stop> {
+    pub(crate) fn find_situation(&self, run: (&Header, &Breach), limits: Limits<'_>) -> Result<Found, Abort> {
         with_engine_factory!(self, |new_engine| find_situation(new_engine, run, limits))
     }
 
@@ -37,12 +38,12 @@ impl Nodes {
         run: (&Header, &Breach),
         limits: Limits<'_>,
         environment: &Environment,
-    ) -> Result<Option<Result<Measured<Candidate>, Stop>>, Error> {
+    ) -> Result<Option<Measured<Candidate>>, Error> {
         let Self::Guests(guests, compiled) = self else { return Ok(None) };
         let (header, _) = run;
         let Some(reference) = guests.reference(header.plan.scenario.arena.0, environment)? else { return Ok(None) };
         let reference = Rc::new(Wasmtime::new(&reference)?);
-        Ok(Some(measure_row(&|| Wasmtime::new(compiled).map(Rc::new), reference, run, limits)))
+        Ok(Some(measure_row(&|| Wasmtime::new(compiled).map(Rc::new), reference, run, limits)?))
     }
 }
 

@@ -74,7 +74,7 @@ pub(super) fn build(
         Source::Rust => build_rust(path, &source.flags, environment, warnings)?,
         Source::Wasm => read_module(path, cluster_folder)?,
         Source::Go | Source::GoTest => {
-            let _progress = environment.show_progress(&format!("compiling {}", path.display()));
+            let _progress = environment.show_build(&format!("compiling {}", path.display()));
             build_go(path, source, is_test, environment, warnings)?
         }
     };

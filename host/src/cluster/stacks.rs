@@ -76,7 +76,7 @@ fn build_with_line_tables(guests: &Guests, arena: u64, environment: &Environment
     for guest in &guests.all {
         let module = match &guest.path {
             Some(folder) if folder.is_dir() => {
-                let _progress = environment.show_progress(&format!("compiling {} with line tables", folder.display()));
+                let _progress = environment.show_build(&format!("compiling {} with line tables", folder.display()));
                 &crates::build_with_lines(folder)?
             }
             _ => &guest.bytes,

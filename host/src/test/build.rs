@@ -93,7 +93,7 @@ pub(crate) fn build_go_package(
     warnings: &mut dyn Write,
 ) -> Result<(Binary, Option<Uncompiled>), Error> {
     let name = &package.path;
-    let progress_line = environment.show_progress(&format!("compiling {name}"));
+    let progress_line = environment.show_build(&format!("compiling {name}"));
     let build_result = go.build_tests(package, flags);
     drop(progress_line);
 

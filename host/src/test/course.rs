@@ -10,7 +10,7 @@
 
 use super::lab::LabJudge;
 use super::runner::{JudgedRun, Runner};
-use super::shrink::remove_unneeded;
+use super::shrink::{Shrinking, remove_unneeded};
 use crate::scheduling::FaultSteps;
 use raftbox_check::{Breach, claim};
 use raftbox_course::faults::FaultSchedule;
@@ -18,7 +18,6 @@ use raftbox_explain::failure::{FailureAccount, LabHints};
 use raftbox_scenario::judgement::Failure;
 use raftbox_sim::engine::Abort;
 use raftbox_tools::run_file::RunFile;
-use std::sync::atomic::AtomicBool;
 
 /// A failure under `--faults`, with the few steps that it needs.
 pub(crate) struct ShrunkFaults {
@@ -43,8 +42,7 @@ impl Runner {
     pub(crate) fn shrink_fault_steps(
         &self,
         seed: u64,
-        threads: usize,
-        cancelled: &AtomicBool,
+        shrinking: &Shrinking<'_>,
     ) -> Result<Option<ShrunkFaults>, Abort> {
         let Some(steps) = &self.scheduling.fault_steps else { return Ok(None) };
         let original_result = LabResult::from(self.run(seed, &self.settings())?);
@@ -56,7 +54,7 @@ impl Runner {
             let trial = runner.run(seed, &runner.settings())?;
             Ok(LabResult::from(trial) == original_result)
         };
-        let runs = remove_unneeded(&mut step_numbers, threads, cancelled, &has_same_result)?;
+        let runs = remove_unneeded(&mut step_numbers, shrinking, &has_same_result)?;
 
         // The trials keep no details, so the remaining steps run once more.
         let needed_steps = FaultSteps::Only(step_numbers);

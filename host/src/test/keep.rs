@@ -8,13 +8,13 @@
 //! This file proposes some overrides. `Sampler` runs seeds under each, and measures the failure rate of the best.
 
 use super::needs::FailureCondition;
-use super::private_inputs::{PrivateInput, Trials};
+use super::private_inputs::{PrivateInput, Stop, Trials};
 use super::runner::{Isolation, Runner};
 use raftbox_event::units::Span;
 use raftbox_programs::Schedule;
 use raftbox_scenario::schedule::{Choice, Overrides, Strategy, Variations};
 use raftbox_sim::engine::Abort;
-use raftbox_tools::keep::{Limits, Measured, RunSeed, Sample, SampleResult, Sampler, Stop, Witness};
+use raftbox_tools::keep::{Limits, Measured, RunSeed, Sample, SampleResult, Sampler, Witness};
 
 /// The ways to choose interruptions that are tried, besides that of the failing seed.
 const STRATEGIES: [Strategy; 6] = [
@@ -33,8 +33,8 @@ pub(crate) struct KeptSchedule {
     pub(crate) filter: Vec<String>,
     /// The value of the key `must_run`.
     pub(crate) must_run: Vec<String>,
-    /// The private inputs without which the file would miss the bug.
-    pub(crate) inputs: Vec<PrivateInput>,
+    /// The private inputs without which the file would miss the bug. `None` if there was no time to find them.
+    pub(crate) inputs: Option<Vec<PrivateInput>>,
 }
 
 impl Runner {
@@ -45,7 +45,7 @@ impl Runner {
         test: &str,
         seed: u64,
         limits: Limits<'_>,
-    ) -> Result<Option<KeptSchedule>, Stop> {
+    ) -> Result<Option<KeptSchedule>, Abort> {
         // The file leaves out the other tests, but only if this one also fails without them.
         let mut runner = self;
         let mut filter = self.filter_for_only_test(test);
@@ -67,11 +67,15 @@ impl Runner {
             let measured = sampler.measure(best)?;
 
             // The seeds of the file miss the bug by chance in up to 1 % of all cases, so twice as many are tried.
-            let mut inputs = Vec::new();
+            let mut inputs = None;
             if let (Some(seed), Some(count)) = (measured.rate.first_failing_seed, measured.rate.seeds_needed()) {
                 let overrides = &measured.candidate;
                 let trials = Trials { test, overrides, seed, other_seeds: 0..2 * count, interrupted };
-                inputs = runner.find_private_inputs(&trials)?;
+                inputs = match runner.find_private_inputs(&trials) {
+                    Ok(inputs) => Some(inputs),
+                    Err(Stop::Interrupted) => None,
+                    Err(Stop::Aborted(abort)) => return Err(abort),
+                };
             }
             Ok(Some(KeptSchedule { measured, filter, must_run, inputs }))
         })

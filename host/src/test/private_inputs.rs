@@ -22,8 +22,8 @@ use raftbox_event::printable;
 use raftbox_programs::Settings;
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::schedule::Overrides;
+use raftbox_sim::engine::Abort;
 use raftbox_toolchain::surroundings::{remove_inherited_values, restore_inherited_values};
-use raftbox_tools::keep::Stop;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -73,6 +73,19 @@ pub(crate) struct Trials<'a> {
     pub(crate) other_seeds: Range<u64>,
     /// Ends the work without a result.
     pub(crate) interrupted: &'a AtomicBool,
+}
+
+/// The reason why the trials have ended without a result.
+pub(crate) enum Stop {
+    Interrupted,
+    /// An engine has failed.
+    Aborted(Abort),
+}
+
+impl From<Abort> for Stop {
+    fn from(abort: Abort) -> Self {
+        Self::Aborted(abort)
+    }
 }
 
 impl Runner {

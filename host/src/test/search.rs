@@ -74,6 +74,7 @@ impl Runner {
             forecast: Some(Box::new(|started, remaining| {
                 runners.iter().for_each(|runner| runner.program.forecast(started, remaining));
             })),
+            is_compiling: raftbox_programs::is_optimizing,
             describe_run: Box::new(|seed| Self::collect_output(runners, seed)),
         }
     }

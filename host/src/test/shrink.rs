@@ -27,21 +27,36 @@ pub(crate) struct ShrunkFailure {
     pub(crate) points_before_and_after: (usize, usize),
     /// The number of runs that shrinking took.
     pub(crate) runs: u32,
+    /// Whether shrinking has ended early, so that some of the interruptions can be unneeded.
+    pub(crate) is_cancelled: bool,
     pub(crate) story: Vec<StoryStep>,
     /// The command that repeats the failure.
     pub(crate) command: String,
 }
 
+/// The threads of some shrinking, and the ways to follow and to end it.
+pub(crate) struct Shrinking<'a> {
+    pub(crate) threads: usize,
+    /// Ends the work with the best result so far.
+    pub(crate) cancelled: &'a AtomicBool,
+    /// Gets the status after each run.
+    pub(crate) progress: &'a dyn Fn(ShrinkingStatus),
+}
+
+/// The state of some shrinking.
+#[derive(Clone, Copy)]
+pub(crate) struct ShrinkingStatus {
+    /// The number of runs, including the original one.
+    pub(crate) runs: u32,
+    /// The number of those that have failed.
+    pub(crate) failed_runs: u32,
+    /// The number of interruptions or faults that are left.
+    pub(crate) items: usize,
+}
+
 impl Runner {
     /// Shrinks the first failure of a seed. Returns `None` if the seed passes.
-    ///
-    /// Setting `cancelled` stops the work with the best result so far.
-    pub(crate) fn shrink(
-        &self,
-        seed: u64,
-        threads: usize,
-        cancelled: &AtomicBool,
-    ) -> Result<Option<ShrunkFailure>, Abort> {
+    pub(crate) fn shrink(&self, seed: u64, shrinking: &Shrinking<'_>) -> Result<Option<ShrunkFailure>, Abort> {
         let original =
             self.run_with_interruptions(seed, plan_that_lists_points(self.scheduling.overrides.interrupt.clone()))?;
         let Some(failure) = original.failures.into_iter().next() else { return Ok(None) };
@@ -66,7 +81,8 @@ impl Runner {
         };
         let mut points = original.run.interruptions.points;
         let count_before = points.len();
-        let runs = remove_unneeded(&mut points, threads, cancelled, &still_fails)?;
+        let runs = remove_unneeded(&mut points, shrinking, &still_fails)?;
+        let is_cancelled = shrinking.cancelled.load(Ordering::Relaxed);
         let count_after = points.len();
 
         // If too many points remain, the last run and the command keep the original interruptions, without a story.
@@ -90,6 +106,7 @@ impl Runner {
             failure: last.failures.into_iter().next().unwrap_or(failure),
             points_before_and_after: (count_before, count_after),
             runs,
+            is_cancelled,
             story: last.run.interruptions.story,
             command,
         }))
@@ -126,40 +143,43 @@ enum EarlyStop {
 /// ```
 pub(super) fn remove_unneeded<T: Clone + Send>(
     items: &mut Vec<T>,
-    threads: usize,
-    cancelled: &AtomicBool,
+    shrinking: &Shrinking<'_>,
     still_fails: &(dyn Fn(Vec<T>) -> Result<bool, Abort> + Sync),
 ) -> Result<u32, Abort> {
-    let mut runs = 1;
+    let mut status = ShrinkingStatus { runs: 1, failed_runs: 1, items: items.len() };
     let create_worker = || -> trials::Runner<'_, _, _> { Box::new(|items, _| still_fails(items)) };
-    let result = trials::on_threads(threads, &create_worker, |trials| {
+    let result = trials::on_threads(shrinking.threads, &create_worker, |trials| {
         let everything = 0..items.len();
-        if first_removable_gap(trials, items, &[everything], &mut runs, cancelled)?.is_some() {
+        if first_removable_gap(trials, items, &[everything], &mut status, shrinking)?.is_some() {
             items.clear();
         }
-        minimize(items, |items, gaps| first_removable_gap(trials, items, gaps, &mut runs, cancelled))
+        minimize(items, |items, gaps| first_removable_gap(trials, items, gaps, &mut status, shrinking))
     });
 
     match result {
-        Ok(()) | Err(EarlyStop::GaveUp) => Ok(runs),
+        Ok(()) | Err(EarlyStop::GaveUp) => Ok(status.runs),
         Err(EarlyStop::Aborted(abort)) => Err(abort),
     }
 }
 
-/// Returns the index of the first gap, a range of `items`, without which the run still fails. Counts its `runs`.
+/// Returns the index of the first gap, a range of `items`, without which the run still fails. Counts its runs.
 fn first_removable_gap<T: Clone + Send>(
     trials: &mut Trials<'_, Vec<T>, Result<bool, Abort>>,
     items: &[T],
     gaps: &[Range<usize>],
-    runs: &mut u32,
-    cancelled: &AtomicBool,
+    status: &mut ShrinkingStatus,
+    shrinking: &Shrinking<'_>,
 ) -> Result<Option<usize>, EarlyStop> {
     // The trials run in parallel, but their results arrive in the order of the gaps.
     let candidates = gaps.iter().map(|gap| without(items, gap));
     let mut gap_index = 0;
     let found = trials.run(candidates, |still_fails| {
-        *runs += 1;
-        if *runs > RUNS_MAX || cancelled.load(Ordering::Relaxed) {
+        status.runs += 1;
+        status.failed_runs += u32::from(matches!(still_fails, Ok(true)));
+        status.items = items.len();
+        (shrinking.progress)(*status);
+
+        if status.runs > RUNS_MAX || shrinking.cancelled.load(Ordering::Relaxed) {
             return ControlFlow::Break(Err(EarlyStop::GaveUp));
         }
         match still_fails {

@@ -20,5 +20,5 @@ mod sampler;
 mod witness;
 
 pub use rate::Rate;
-pub use sampler::{Limits, Measured, RunSeed, Sample, SampleResult, Sampler, Stop};
+pub use sampler::{Limits, Measured, RunSeed, Sample, SampleResult, Sampler, Status};
 pub use witness::{Witness, is_alike};

@@ -21,6 +21,7 @@
 //! | `variables` | `RAFTBOX_SEED` and similar variables |
 //! | `shard` | finds the share of this machine in an array of jobs |
 //! | `collector` | receives the outcomes from the threads, and decides when to stop |
+//! | `stopwatch` | measures the time of the budget |
 //! | `observer` | lets the command line follow a search |
 //! | `summary` | the results of all seeds |
 //! | `ledger_writer` | finds the seeds to skip, and writes the ledger |
@@ -33,13 +34,15 @@ mod ledger_writer;
 pub mod merge;
 mod observer;
 pub mod shard;
+mod stopwatch;
 mod subject;
 mod summary;
 mod variables;
 
 pub use ledger_writer::record_search_without_program;
 pub use observer::Observer;
-pub use subject::{About, FiredProbes, Inputs, Probes, Searchable, Worker};
+pub use stopwatch::{Stopwatch, TimeSpent};
+pub use subject::{About, FiredProbes, Inputs, OPEN_SEED_COUNT, Probes, Searchable, Worker};
 pub use summary::{Conclusion, Stop, Summary};
 
 use crate::error::{Error, wrong};
@@ -53,7 +56,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Many seeds of a cluster or a test. [`check`](Self::check) runs them in a test, and [`run`](Self::run) returns their
 /// results.
@@ -145,7 +148,8 @@ impl<'a> Search<'a> {
         self
     }
 
-    /// Starts no seed after this real time. Such a search passes only if each requested fault and check has happened.
+    /// Starts no seed after this real time, not counting builds. Such a search passes only if each requested fault and
+    /// check has happened.
     pub fn budget(mut self, budget: Duration) -> Self {
         self.settings.budget = Some(budget);
         self
@@ -256,7 +260,7 @@ impl<'a> Search<'a> {
             observer,
             stop: &stop,
             budget: settings.budget,
-            started_at: now(),
+            stopwatch: Stopwatch::start(subject.is_compiling),
             thread_count: jobs as u64,
             forecast: subject.forecast.as_ref(),
         };
@@ -309,9 +313,4 @@ fn run_seed(
         stop.store(true, Ordering::Relaxed);
     }
     result
-}
-
-#[allow(clippy::disallowed_methods, reason = "the wall time only limits the number of seeds")]
-fn now() -> Instant {
-    Instant::now()
 }

@@ -46,7 +46,7 @@ pub fn brief_streams(environment: &Environment, args: &[&str]) -> (String, Strin
     let code = main_with([&["raftbox"], args].concat(), environment, &mut out, &mut err);
     let [out, err] = [out, err].map(|stream| String::from_utf8(stream.into_inner()).expect("the output is UTF-8"));
 
-    // Progress lines, such as "after 2 s, shrinking", appear only on a busy machine.
+    // Progress lines, such as "after 5 s, still searching", appear only on a busy machine.
     let err = err.split_inclusive('\n').filter(|line| !line.starts_with("after ")).collect();
     (out, err, code)
 }

@@ -9,13 +9,15 @@ use clap::ValueHint;
 use raftbox_event::units::Span;
 use raftbox_tools::hunt::cores;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// The options of a command that runs many seeds.
 #[derive(clap::Args, Clone, Debug, Default)]
 pub(crate) struct Execution {
     #[command(flatten)]
     pub(crate) jobs: Jobs,
-    /// Start no more seeds after this much real time, not counting builds: 90s, 10m
+    /// Search for this much real time, not counting builds: 90s, 10m. A failure leaves a quarter of it for the
+    /// explanation. With --seeds, the search also ends with its last seed
     #[arg(long, value_name = "DURATION", value_parser = parse_quantity::<Span>, help_heading = "Execution")]
     pub(crate) budget: Option<Span>,
     /// Run one of N parts of the seeds: every N-th seed, starting with the I-th [default: from Slurm, Kubernetes or AWS
@@ -68,6 +70,10 @@ impl Execution {
         self.jobs.threads()
     }
 
+    pub(crate) fn time_limit(&self) -> Option<Duration> {
+        self.budget.map(real_time)
+    }
+
     /// Whether this process runs the first seed exactly once: it belongs to this shard, and no ledger can skip it.
     pub(crate) fn runs_first_seed_once(&self) -> bool {
         !self.twice && self.ledger.is_none() && self.has_first_seed()
@@ -77,6 +83,11 @@ impl Execution {
     pub(crate) fn has_first_seed(&self) -> bool {
         self.shard.is_none_or(|(shard, _)| shard == 1)
     }
+}
+
+/// Converts the value of `--budget`.
+pub(crate) fn real_time(Span(micros): Span) -> Duration {
+    Duration::from_micros(micros)
 }
 
 fn parse_jobs(text: &str) -> Result<usize, String> {

@@ -10,6 +10,7 @@ use super::request::Request;
 use super::search_flags::SearchFlags;
 use crate::subject::Subject;
 use clap::Arg;
+use clap::builder::ArgPredicate;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -17,8 +18,8 @@ Examples:
       run 100 seeds of chaos on all cores
   raftbox hunt deep --guest my-raft --seeds 0..2000
       take random large steps, and print the shortest failure
-  raftbox hunt chaos --seeds 0..100000 --budget 10m
-      run as many of them as possible in ten minutes
+  raftbox hunt chaos --budget 10m
+      run as many seeds as possible in ten minutes
   raftbox hunt chaos --seeds 0..5000 --ledger a.jsonl
       run failed seeds first, and skip seeds that passed
   raftbox hunt chaos --seeds 0..5000 --shard 2/4
@@ -73,5 +74,7 @@ impl Flags {
 }
 
 fn with_default_seeds(flag: Arg) -> Arg {
-    flag.default_value("0..100").help("Seeds to run: 0..1000 is a thousand seeds, 7 is one")
+    flag.default_value("0..100")
+        .default_value_if("budget", ArgPredicate::IsPresent, None)
+        .help("Seeds to run: 0..1000 is a thousand seeds, 7 is one")
 }

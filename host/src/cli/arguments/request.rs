@@ -13,6 +13,7 @@ use super::run_files::{OutputPaths, Questions, Sharing};
 use crate::cli::results::runs::Runs;
 use crate::subject::Subject;
 use raftbox_explain::failure::PICTURE_WIDTH;
+use raftbox_tools::search::OPEN_SEED_COUNT;
 use std::path::PathBuf;
 
 /// All that the user has asked of one search.
@@ -61,6 +62,13 @@ impl Request {
     pub(crate) fn has_seeds(&self) -> bool {
         let has_count = matches!(&self.runs.subject, Subject::Go(tests) if tests.has_count());
         self.runs.seeds.is_some() || has_count
+    }
+
+    /// Gives a search that has a budget but no seeds so many that only the budget ends it.
+    pub(crate) fn fill_budget_with_seeds(&mut self) {
+        if self.execution.budget.is_some() && !self.has_seeds() {
+            self.runs.seeds = Some(0..OPEN_SEED_COUNT);
+        }
     }
 }
 

@@ -4,7 +4,9 @@
 
 use super::execution::Jobs;
 use super::help_texts::EXIT_CODES;
+use super::values::parse_quantity;
 use clap::ValueHint;
+use raftbox_event::units::Span;
 use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
@@ -20,7 +22,7 @@ Examples:
   raftbox shrink 7.run --property liveness
 
 The output is a scenario file that includes the seed. With --out, raftbox also
-writes a run file.";
+writes a run file. Ctrl-C stops early, and keeps the best result so far.";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
@@ -36,6 +38,9 @@ pub(crate) struct Args {
     pub(crate) property: Option<String>,
     #[command(flatten)]
     pub(crate) jobs: Jobs,
+    /// Stop after this much real time, not counting builds, and print the best result so far: 90s, 10m
+    #[arg(long, value_name = "DURATION", value_parser = parse_quantity::<Span>, help_heading = "Execution")]
+    pub(crate) budget: Option<Span>,
     /// Save the result as a run file
     #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     pub(crate) out: Option<PathBuf>,

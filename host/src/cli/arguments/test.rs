@@ -35,7 +35,7 @@ Examples:
       run the kept files of the project in this folder, and then search
   raftbox test --seeds 0..1000
       the same with more seeds
-  raftbox test --fresh-seeds --seeds 0..1000000 --budget 1h
+  raftbox test --fresh-seeds --budget 1h
       search for an hour, with other seeds each time
   raftbox test cluster.toml members.toml
       test several cluster files

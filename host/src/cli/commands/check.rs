@@ -23,6 +23,7 @@ use raftbox_check::history::linearizability::{Counterexample, Initial, Options, 
 use raftbox_check::history::shown;
 use raftbox_event::units::{Size, Span};
 use raftbox_tools::files;
+use raftbox_tools::search::Stopwatch;
 use std::io::Write;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -34,14 +35,14 @@ struct CheckResult {
 }
 
 /// Returns the real time.
-#[allow(clippy::disallowed_methods, reason = "the time only limits the command and is printed")]
+#[allow(clippy::disallowed_methods, reason = "the time only limits the command")]
 fn now() -> Instant {
     Instant::now()
 }
 
 /// Runs the command, and returns its exit code.
 pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
-    let started = now();
+    let mut stopwatch = Stopwatch::start(|| false);
     let mut pending_pictures = Picture::requested_by(args)?;
     let mut results = Vec::new();
     for path in &args.histories {
@@ -58,7 +59,7 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
         linearizable: count(Outcome::Linearizable),
         not_linearizable: count(Outcome::NotLinearizable),
         inconclusive: count(Outcome::Inconclusive),
-        wall_time: started.elapsed(),
+        cpu_time: stopwatch.read().cpu,
         memory: Size(results.iter().map(|result| result.memory_bytes).max().unwrap_or(0)),
     };
     check::text::print_totals(&totals, args, text_out)?;

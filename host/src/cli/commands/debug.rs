@@ -16,6 +16,7 @@ use crate::cli::arguments::output_options::FormatName;
 use crate::cli::exit_code;
 use crate::cli::output::debug;
 use crate::environment::Environment;
+use crate::progress::Wait;
 use question::Answerer;
 use raftbox_debug::{MomentName, dap};
 use raftbox_tools::error::wrong;
@@ -32,6 +33,7 @@ pub(crate) fn run(
         let open = &mut |folder: Option<&str>| {
             open_for_editor(&args.run, folder, environment).map_err(|error| error.to_string())
         };
+        let _waiting_for_editor = Wait::without_lines();
         return match dap::serve(open, &mut io::stdin().lock(), out) {
             Ok(()) => Ok(exit_code::SUCCESS),
             Err(error) if error.kind() == io::ErrorKind::InvalidData => Err(wrong(error.to_string())),
@@ -39,7 +41,11 @@ pub(crate) fn run(
         };
     }
 
+    let opening = Wait::with_lines("opening the run");
     let session = target::open(&args.run, environment, err)?;
+    drop(opening);
+
+    let _answering = Wait::with_lines("replaying the run for the answer");
     let command = format!("raftbox debug{} ", args.run.flags());
     let printer = debug::Printer { width: environment.width, is_verbose: args.verbose, command };
     let current = session.resolve(MomentName::Failure).map_err(crate::debug::convert)?;

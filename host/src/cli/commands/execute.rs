@@ -18,6 +18,9 @@ pub(crate) fn search(
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
+    let request = &mut request.clone();
+    request.fill_budget_with_seeds();
+
     outputs::check(request)?;
     match &request.runs.subject {
         Subject::Scenario(name) => hunt::run(name, request, environment, out, err),

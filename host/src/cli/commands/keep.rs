@@ -3,6 +3,8 @@
 //! `raftbox_tools::keep` has the algorithm. This file rebuilds the failure, and writes the result. A file is only worth
 //! keeping if it fails, so the command reads it back and runs it, as a user would.
 //!
+//! The end of the budget and a signal leave the best file so far. If its rate is unknown, the file says so.
+//!
 //! | file | contents |
 //! |---|---|
 //! | `cluster` | keeps a violation of servers or guests |
@@ -17,12 +19,13 @@ mod test;
 
 use crate::Error;
 use crate::cli::arguments::keep::Args;
+use crate::cli::deadline::EarlyEnd;
 use crate::cli::output::keep;
 use crate::cli::results::last_failure::FailureKind;
 use crate::cli::work::last_failure;
 use crate::cli::{exit_code, interrupts};
 use crate::environment::Environment;
-use draft::{Draft, Ending, Keeping};
+use draft::{Draft, Keeping};
 use raftbox_event::printable;
 use raftbox_scenario::kept::Kept;
 use raftbox_tools::error::wrong;
@@ -31,12 +34,7 @@ use std::io::Write;
 use std::path::Path;
 
 /// Runs the command, and returns its exit code.
-pub(crate) fn run(
-    args: &Args,
-    environment: &Environment,
-    out: &mut dyn Write,
-    err: &mut dyn Write,
-) -> Result<u8, Error> {
+pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let mut failure = last_failure::recall(environment)?;
     if let Some(file) = &args.out {
         check_out(file)?;
@@ -51,17 +49,13 @@ pub(crate) fn run(
     out.flush()?;
 
     let keeping = Keeping { args, failure: &failure, environment };
-    let ending = match failure.kind {
-        FailureKind::Test | FailureKind::Lab => test::draft(&keeping, err)?,
-        FailureKind::Violation | FailureKind::Unexplained => cluster::draft(&keeping, err)?,
+    let draft = match failure.kind {
+        FailureKind::Test | FailureKind::Lab => test::draft(&keeping)?,
+        FailureKind::Violation | FailureKind::Unexplained => cluster::draft(&keeping)?,
     };
-    match ending {
-        Ending::Drafted(draft) => finish(&keeping, *draft, out),
-        Ending::NeverAgain => refuse(&keeping, "no other seed has failed in the same way", out),
-        Ending::Interrupted => {
-            writeln!(out, "interrupted, so no file was written")?;
-            Ok(interrupts::received().map_or(exit_code::NO_RESULT, interrupts::Signal::code))
-        }
+    match draft {
+        Some(draft) => finish(&keeping, draft, out),
+        None => refuse(&keeping, "no other seed has failed in the same way", out),
     }
 }
 
@@ -72,33 +66,51 @@ fn check_out(file: &Path) -> Result<(), Error> {
     files::check_creatable("--out", file)
 }
 
-/// Writes a draft, if it fails often enough.
+/// Writes a draft, if it fails often enough or if there was no time to find that out.
 fn finish(keeping: &Keeping<'_>, draft: Draft, out: &mut dyn Write) -> Result<u8, Error> {
     let Draft { path, own_scenario, kept, description, measured } = draft;
+    let rate = &measured.rate;
 
-    // `seeds` is the number of seeds that the file must run to fail reliably.
-    let (Some(seeds), Some(failing_seed)) = (measured.rate.seeds_needed(), measured.rate.first_failing_seed) else {
-        let evidence = keep::describe_rate(&measured.rate);
-        return refuse(keeping, &format!("the best one has {description}, and {evidence}"), out);
+    let reliable_seeds = rate.seeds_needed();
+    let Some(seeds) = reliable_seeds.or(rate.seeds_if_unmeasured().filter(|_| measured.is_cut_short)) else {
+        return refuse(keeping, &format!("the best one has {description}, and {}", keep::describe_rate(rate)), out);
     };
 
-    let property = &keeping.failure.property;
-    let kept = Kept { property: property.clone(), seeds, ..kept };
-    let comment = keep::file_comment(&measured.rate, seeds);
-    let text = format!("{own_scenario}{comment}\n{}", kept.to_toml());
+    let property = keeping.failure.property.clone();
+    let kept = Kept { property, seeds, unmeasured: reliable_seeds.is_none(), ..kept };
+    let text = format!("{own_scenario}{}\n{}", keep::file_comment(&kept, rate), kept.to_toml());
 
+    // A signal skips the check, or can abort its run. The file must stay then.
     let created = files::create("keep", &path, text.as_bytes())?;
-    if !kept.is_of_test() {
-        cluster::check_file(keeping, &path, failing_seed)?;
+    if let Some(seed) = rate.first_failing_seed
+        && !kept.is_of_test()
+        && interrupts::received().is_none()
+        && let Err(error) = cluster::check_file(keeping, &path, seed)
+        && !(matches!(error, Error::Aborted(_)) && interrupts::received().is_some())
+    {
+        return Err(error);
     }
     created.keep();
 
+    if measured.is_cut_short {
+        let early_end = if interrupts::received().is_some() { EarlyEnd::Signal } else { EarlyEnd::Budget };
+        writeln!(out, "{early_end}, so this is the best file so far")?;
+    }
     keep::print_kept_file(&path, &kept, &description, &measured, keeping.environment, out)?;
-    Ok(exit_code::SUCCESS)
+    Ok(if kept.unmeasured { exit_code_without_result() } else { exit_code::SUCCESS })
 }
 
 /// Says why there is no file, and returns the exit code.
 fn refuse(keeping: &Keeping<'_>, reason: &str, out: &mut dyn Write) -> Result<u8, Error> {
-    keep::print_refusal(reason, keeping.environment, out)?;
-    Ok(exit_code::NO_RESULT)
+    if interrupts::received().is_some() {
+        writeln!(out, "interrupted, and no file was written: {reason}")?;
+    } else {
+        let limit = if keeping.args.budget.is_some() && keeping.args.runs.is_none() { "--budget" } else { "--runs" };
+        keep::print_refusal(reason, limit, keeping.environment, out)?;
+    }
+    Ok(exit_code_without_result())
+}
+
+fn exit_code_without_result() -> u8 {
+    interrupts::received().map_or(exit_code::NO_RESULT, interrupts::Signal::code)
 }

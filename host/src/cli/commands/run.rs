@@ -81,7 +81,7 @@ pub(crate) fn run(
     };
 
     // Files need the accounts too, even if the terminal does not show them.
-    let explainer = &mut Explainer { nodes, threads: cores(), environment, err };
+    let explainer = &mut Explainer::new(nodes, cores(), environment, err);
     let is_for_file = args.bug_report.report.is_some() || args.paths.html.is_some();
     let accounts = &explain(&report, &built, &args.output, is_for_file, &args.questions, explainer, out)?;
     let full_accounts = &bug_report::with_commands_and_code(&args.bug_report, accounts, &built, &|seed| {

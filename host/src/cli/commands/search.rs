@@ -20,11 +20,12 @@ mod shrink;
 
 use crate::Error;
 use crate::cli::arguments::execution::Execution;
+use crate::cli::deadline::Deadline;
 use crate::cli::output::cost::SeedLength;
 use crate::cli::output::deferred::{DeferredErrors, output_if};
 use crate::cli::output::paint::format_thousands;
 use crate::cli::output::search_printer::SearchPrinter;
-use crate::cli::output::{hints, json, junit, search};
+use crate::cli::output::{frame, hints, json, junit, search};
 use crate::cli::results::conclusion;
 use crate::cli::work::explainer::Explainer;
 use crate::cli::work::run_files::OutputFiles;
@@ -85,7 +86,8 @@ pub(crate) fn run(
     if let Some(file) = &execution.pack {
         return write_pack(file, &built, &mut output_if(request.is_text(), out));
     }
-    let explainer = &mut Explainer { nodes: &built.nodes, threads: execution.threads(), environment, err };
+    let explainer = &mut Explainer::new(&built.nodes, execution.threads(), environment, err);
+    explainer.deadline = Deadline::after(execution.time_limit());
     search(&ClusterSearch { execution, measuring, ..request }, &built, &output_files, explainer, out)
 }
 
@@ -147,8 +149,9 @@ fn search(
         ..SearchPrinter::new(about, &execution.reports, explainer.environment)
     };
     let (mut summary, search_result) = seeds::search(execution, searchable, seeds, printer, out, explainer.err)?;
-    if let Some(run) = &printed_run {
-        summary.keep_violation_of_interrupted_seed(&run.outcome);
+    match &printed_run {
+        Some(run) => summary.keep_violation_of_interrupted_seed(&run.outcome),
+        None => explainer.deadline = Deadline::for_explaining(execution.time_limit(), summary.spent.real),
     }
     let summaries = std::slice::from_ref(&summary);
     let junit_result = junit::write(&execution.reports, &about.tool, summaries);
@@ -166,6 +169,12 @@ fn search(
     let mut deferred_results = vec![search_result, junit_result];
     finished.report(output_files, &mut deferred_results, explainer, out)?;
     deferred_results.push(out.finish());
+    if summary.first().is_some() {
+        execution.reports.batch.offer_time_for_artifacts(explainer.deadline.time_left());
+    }
+    if explainer.is_out_of_budget {
+        frame::print_incomplete_explanation(explainer.err)?;
+    }
     interrupts::forgive_ended_runs(&mut deferred_results, summary.conclusion(), explainer.err);
     files::all_written(deferred_results)?;
     Ok(conclusion::exit_code(summaries))

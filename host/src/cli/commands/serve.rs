@@ -14,6 +14,7 @@ use crate::cli::work::explainer::Explainer;
 use crate::cli::{exit_code, interrupts};
 use crate::cluster::{Changes, Nodes, Recipe, SavedResults, with_engine};
 use crate::environment::Environment;
+use crate::progress::Wait;
 use crate::{Error, assets, pack, site};
 use live::Live;
 use raftbox_scenario::plan::Header;
@@ -36,6 +37,7 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     writeln!(out, "{}", server.url())?;
     writeln!(out, "Open this address in a browser. Press Ctrl-C to stop the server.")?;
     out.flush()?;
+    let _waiting_for_requests = Wait::without_lines();
     server.serve();
     Ok(exit_code::SUCCESS)
 }
@@ -139,7 +141,7 @@ fn measure_likelihood(
     out: &mut dyn Write,
 ) -> Result<Vec<u8>, Error> {
     let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.broken;
-    let mut explainer = Explainer { nodes, threads: cores(), environment, err: out };
+    let mut explainer = Explainer::new(nodes, cores(), environment, out);
     let mut accounts = explainer.explain_run(header, &failures, &Questions { likelihood: true }, &mut io::sink())?;
 
     // This run is not the last failure of its folder, so the debugger would open another one.

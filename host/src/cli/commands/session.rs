@@ -8,6 +8,7 @@
 //! watches. Each `subject` here selects one program, for the command that repeats its run.
 
 use crate::cli::arguments::request::Request;
+use crate::cli::deadline::{Deadline, EarlyEnd};
 use crate::cli::exit_code;
 use crate::cli::interrupts::{self, Signal};
 use crate::cli::output::annotation::{self, Location};
@@ -16,16 +17,17 @@ use crate::cli::output::paint::{DOUBT, format_thousands, print_marked};
 use crate::cli::output::scope::status_line;
 use crate::cli::output::search_printer::{NO_TESTS, SearchPrinter};
 use crate::cli::output::test_run;
-use crate::cli::output::{course, junit, search, text};
+use crate::cli::output::{course, frame, junit, search, text};
 use crate::cli::results::conclusion::{self, any_command_lacks_tests, ran_no_test};
 use crate::cli::results::last_failure::{FailureKind, LastFailure};
 use crate::cli::results::runs::Runs;
 use crate::cli::work::cover_tests::TestCoverage;
 use crate::cli::work::{self, last_failure, saved_files, seeds, shrink_test};
 use crate::environment::{ENDS_SEEDS, Environment, quoted};
+use crate::progress::Wait;
 use crate::subject::Subject;
 use crate::test::judge::WHOLE_PROGRAM;
-use crate::test::{Binary, Compiled, Language, RunObserver, Runner, Scheduling, Trials, count};
+use crate::test::{Binary, Compiled, Language, RunObserver, Runner, Scheduling, Stop, Trials, count};
 use crate::tool::Tool;
 use crate::{Error, Summary, pack};
 use raftbox_course::Report as LabReport;
@@ -38,7 +40,6 @@ use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::hunt::groups::Tested;
 use raftbox_tools::hunt::{DETERMINISM, Outcome};
-use raftbox_tools::keep::Stop;
 use raftbox_tools::scope::{Absence, Item, Topic};
 use raftbox_tools::search::About;
 use std::collections::BTreeSet;
@@ -201,23 +202,19 @@ impl<'a> Session<'a> {
         let failed_seed = summary.first();
 
         let is_verdict_pending = self.print_results(runner, last_run.as_ref(), &summary, &printer, out)?;
-        if is_text && self.received_signal().is_none() {
-            explain_schedules(runner, &summary, out)?;
+        let deadline = &Deadline::for_explaining(execution.time_limit(), summary.spent.real);
+        if is_text && explain_schedules(runner, &summary, deadline, out)? == Some(EarlyEnd::Budget) {
+            frame::print_incomplete_explanation(out)?;
         }
 
         let written_files = |seed| Ok(runner.capture_files(seed)?);
+        let files_folder = request.outputs.save_files.as_deref();
         let mut results = vec![search_result];
-        results.push(saved_files::save(
-            request.outputs.save_files.as_deref(),
-            failed_seed,
-            &written_files,
-            is_text,
-            out,
-        ));
+        results.push(saved_files::save(files_folder, failed_seed, &written_files, is_text, out));
         if runner.is_lab() && is_text {
             results.push(course::print_observations(&lab, out));
         }
-        results.push(self.shrink_and_write_page(runner, failed_seed, out));
+        results.push(self.shrink_and_write_page(runner, failed_seed, deadline, out));
         if is_verdict_pending {
             text::search::print_ending(&printer, &summary, "", out)?;
         }
@@ -227,7 +224,8 @@ impl<'a> Session<'a> {
             annotation::print(&summary, secrets, &|group| Location::in_test(&group.first, &runner.binary), err)?;
         }
 
-        if self.first_failure.is_none() {
+        if self.first_failure.is_none() && failed_seed.is_some() {
+            execution.reports.batch.offer_time_for_artifacts(deadline.time_left());
             self.first_failure = self.last_failure_of(runner, subject, &summary);
             results.push(self.first_failure.as_mut().map_or(Ok(()), |failure| add_private_inputs(failure, runner)));
         }
@@ -320,6 +318,7 @@ impl<'a> Session<'a> {
         &self,
         runner: &Runner,
         failed_seed: Option<u64>,
+        deadline: &Deadline,
         out: &mut dyn Write,
     ) -> Result<(), Error> {
         let is_text = self.request.is_text();
@@ -328,8 +327,9 @@ impl<'a> Session<'a> {
             &self.request.outputs.shrink,
             runner,
             failed_seed,
-            execution.threads(),
-            &execution.reports,
+            execution,
+            deadline,
+            self.environment,
             out,
         )?;
 
@@ -529,8 +529,13 @@ fn run_with_live_output(
 
 /// Finds and prints the failures that happen only if a thread is delayed, or with an unusual choice of `--vary`.
 ///
-/// An example is a test that relies on a short sleep.
-fn explain_schedules(runner: &Runner, summary: &Summary, out: &mut dyn Write) -> Result<(), Error> {
+/// An example is a test that relies on a short sleep. Returns the reason if some failures were left out.
+fn explain_schedules(
+    runner: &Runner,
+    summary: &Summary,
+    deadline: &Deadline,
+    out: &mut dyn Write,
+) -> Result<Option<EarlyEnd>, Error> {
     /// The most groups of similar failures to examine, because each needs further runs.
     const GROUPS_MAX: usize = 20;
 
@@ -539,9 +544,13 @@ fn explain_schedules(runner: &Runner, summary: &Summary, out: &mut dyn Write) ->
     let failed_tests = BTreeSet::from_iter(groups.map(|group| (group.seed, &group.first.property)));
 
     for (seed, test) in failed_tests {
+        if let Some(early_end) = deadline.early_end() {
+            return Ok(Some(early_end));
+        }
+        let _progress = Wait::with_lines(&format!("trying seed {seed} with a more usual schedule"));
         for condition in runner.find_failure_conditions(seed, test)? {
             test_run::print_condition(&condition, seed, test, runner.binary.language, out)?;
         }
     }
-    Ok(())
+    Ok(None)
 }

@@ -11,6 +11,7 @@ use crate::cli::arguments::bug_report::BugReport;
 use crate::cli::arguments::request::Request;
 use crate::cli::arguments::run_files::OutputPaths;
 use crate::cli::arguments::show::Args;
+use crate::cli::deadline::Deadline;
 use crate::cli::exit_code;
 use crate::cli::output::bug_report;
 use crate::cli::output::deferred::DeferredErrors;
@@ -24,6 +25,7 @@ use crate::cli::work::{cached_accounts, last_failure, shrinking};
 use crate::cluster::{Built, with_engine};
 use crate::environment::Environment;
 use crate::{Error, assets};
+use raftbox_event::units::Span;
 use raftbox_explain::failure::PICTURE_WIDTH;
 use raftbox_scenario::plan::Header;
 use raftbox_tools::error::wrong;
@@ -34,6 +36,7 @@ use std::fs;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 /// The file in which a test draws its failure. Only a lab has a page and a report.
 #[derive(Clone, Copy)]
@@ -57,9 +60,9 @@ pub(crate) fn run(
     let has_page = failure.kind != FailureKind::Test && assets::has_page(environment);
     let file = empty_folder(environment)?.join(if has_page { "failure.html" } else { "failure.svg" });
     match failure.kind {
-        FailureKind::Test => draw_test(&failure, Drawing::Svg, &file, environment, err)?,
-        FailureKind::Lab if has_page => draw_test(&failure, Drawing::Page, &file, environment, err)?,
-        FailureKind::Lab => draw_test(&failure, Drawing::Report, &file.with_extension("md"), environment, err)?,
+        FailureKind::Test => draw_test(&failure, Drawing::Svg, &file, None, environment, err)?,
+        FailureKind::Lab if has_page => draw_test(&failure, Drawing::Page, &file, None, environment, err)?,
+        FailureKind::Lab => draw_test(&failure, Drawing::Report, &file.with_extension("md"), None, environment, err)?,
         FailureKind::Violation | FailureKind::Unexplained => draw_cluster(&failure, &file, has_page, environment, err)?,
     }
     if !file.is_file() {
@@ -91,10 +94,12 @@ pub(crate) fn draw_test(
     failure: &LastFailure,
     drawing: Drawing,
     file: &Path,
+    budget: Option<Duration>,
     environment: &Environment,
     err: &mut dyn Write,
 ) -> Result<(), Error> {
     let mut request = Request::new(failure.runs.clone());
+    request.execution.budget = budget.map(|budget| Span(u64::try_from(budget.as_micros()).unwrap_or(u64::MAX)));
     let output_file = match drawing {
         Drawing::Svg => &mut request.outputs.shrink.svg,
         Drawing::Page => &mut request.outputs.paths.html,
@@ -119,7 +124,7 @@ fn draw_cluster(
     environment: &Environment,
     err: &mut dyn Write,
 ) -> Result<(), Error> {
-    let (built, header, seed_account) = explain_failure(failure, environment, err)?;
+    let (built, header, seed_account) = explain_failure(failure, None, environment, err)?;
     if has_page {
         let paths = OutputPaths::of_page(file);
         return OutputFiles::prepare(&paths, environment)?.save(
@@ -135,11 +140,13 @@ fn draw_cluster(
 /// Builds the cluster of a violation. Returns it with the run to draw, and its account with the user's code.
 pub(crate) fn explain_failure(
     failure: &LastFailure,
+    budget: Option<Duration>,
     environment: &Environment,
     err: &mut dyn Write,
 ) -> Result<(Built, Header, SeedAccount), Error> {
     let (built, header) = last_failure::build(failure, environment, err)?;
-    let explainer = &mut Explainer { nodes: &built.nodes, threads: cores(), environment, err };
+    let explainer = &mut Explainer::new(&built.nodes, cores(), environment, err);
+    explainer.deadline = Deadline::after(budget);
     let (header, seed_account) = explain(&built, header, &failure.property, explainer)?;
 
     let command = &|_| Some(failure.runs.to_string());

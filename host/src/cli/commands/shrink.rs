@@ -5,8 +5,10 @@
 
 use super::repeat;
 use crate::Error;
+use crate::cli::arguments::execution::real_time;
 use crate::cli::arguments::request::Request;
 use crate::cli::arguments::shrink::Args;
+use crate::cli::deadline::Deadline;
 use crate::cli::output::deferred::DeferredErrors;
 use crate::cli::output::paint::FAINT;
 use crate::cli::output::shrunk_run;
@@ -57,6 +59,7 @@ pub(crate) fn run(
         let mut request = Request::new(failure.runs.clone());
         request.outputs.shrink.shrink = true;
         request.execution.jobs = args.jobs.clone();
+        request.execution.budget = args.budget;
         request.execution.reports.verbose = args.verbose;
         return repeat::request(&failure, &request, environment, out, err);
     }
@@ -114,10 +117,14 @@ fn shrink_run(
         check_is_violated(property, nodes, header)?;
     }
 
-    let explainer = &mut Explainer { nodes, threads: args.jobs.threads(), environment, err };
+    let explainer = &mut Explainer::new(nodes, args.jobs.threads(), environment, err);
+    explainer.deadline = Deadline::after(args.budget.map(real_time));
     let Some(shrunk_run) = shrinking::shrink(explainer, header, property, guest)? else {
         return match interrupts::received() {
-            Some(signal) => Ok(signal.code()),
+            Some(signal) => {
+                writeln!(explainer.err, "interrupted before the first result")?;
+                Ok(signal.code())
+            }
             None => Err(wrong(error_if_passing)),
         };
     };

@@ -138,6 +138,10 @@ impl Runner<'_, '_> {
             self.out.flush()?;
             writeln!(self.err, "{FAINT}·{FAINT:#} {test} ran with the kept schedule in {seeds}, and none failed")?;
         }
+        if exit_code == exit_code::SUCCESS && job.kept_file.as_ref().is_some_and(|file| file.kept.unmeasured) {
+            self.out.flush()?;
+            writeln!(self.err, "note: {} is unmeasured, so it can pass with the bug", printable(&job.name))?;
+        }
         Ok(())
     }
 
@@ -195,7 +199,7 @@ impl Runner<'_, '_> {
             && batch.has_begun()
             && interrupts::received().is_none()
         {
-            artifacts::write(folder, &batch.failures(), environment, err)?;
+            artifacts::write(folder, &batch.failures(), batch.time_for_artifacts(), environment, err)?;
         }
 
         if plan.jobs.len() > 1 {

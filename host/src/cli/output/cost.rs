@@ -1,4 +1,4 @@
-//! Prints a note early in a long search over many seeds of a cluster of servers. The note says how much real time one
+//! Prints a note early in a long search over many seeds of a cluster of servers. The note says how much CPU time one
 //! seed takes, and how to shorten it.
 //!
 //! The figure comes from the first seeds of the search itself. An estimate from a run without faults would miss the
@@ -7,6 +7,7 @@
 use crate::cluster::Built;
 use indicatif::HumanDuration;
 use raftbox_event::units::{Span, seconds};
+use raftbox_tools::search::TimeSpent;
 use std::time::Duration;
 
 /// A search that ends sooner needs no note. If no seed has ended by then, that is worth a note itself.
@@ -29,7 +30,7 @@ pub(crate) struct SeedLength {
 /// The state of a search.
 #[derive(Clone, Copy)]
 pub(crate) struct Speed {
-    pub(crate) elapsed: Duration,
+    pub(crate) spent: TimeSpent,
     pub(crate) finished_seeds: u64,
     pub(crate) wanted_seeds: u64,
     pub(crate) threads: u64,
@@ -60,7 +61,8 @@ impl CostNote {
 
     /// Returns the note if it is due. The cost is reported at most once, and so is a long wait for the first seed.
     pub(crate) fn take_due(&mut self, speed: Speed) -> Option<String> {
-        let Speed { elapsed, finished_seeds, wanted_seeds, threads, budget } = speed;
+        let Speed { spent, finished_seeds, wanted_seeds, threads, budget } = speed;
+        let elapsed = spent.real;
         let is_new_wait = finished_seeds == 0 && elapsed >= SHORT_SEARCH && !self.has_reported_wait;
         if is_new_wait {
             self.has_reported_wait = true;
@@ -83,8 +85,8 @@ impl CostNote {
             return None;
         }
 
-        // The threads run side by side, so one seed on each of them takes as long as one seed on one core.
-        let seed_cost = seconds(time_for(threads.min(wanted_seeds)).as_micros().try_into().unwrap_or(u64::MAX));
+        // Real time would also count the other work of the machine.
+        let seed_cost = seconds((spent.cpu.as_micros() / u128::from(finished_seeds)).try_into().unwrap_or(u64::MAX));
         let forecast = match budget.filter(|budget| *budget < total) {
             Some(budget) => {
                 let seeds = budget.as_micros() * u128::from(finished_seeds) / elapsed.as_micros().max(1);
@@ -92,7 +94,7 @@ impl CostNote {
             }
             None => format!("all {wanted_seeds} take about {}", HumanDuration(total)),
         };
-        Some(self.text(&format!("so far it costs {seed_cost} on one core, so {forecast}")))
+        Some(self.text(&format!("so far it costs {seed_cost} of CPU time, so {forecast}")))
     }
 
     fn text(&self, cost: &str) -> String {
@@ -118,7 +120,9 @@ mod tests {
     }
 
     fn speed(seconds: u64, finished_seeds: u64, wanted_seeds: u64) -> Speed {
-        Speed { elapsed: Duration::from_secs(seconds), finished_seeds, wanted_seeds, threads: 2, budget: None }
+        // The machine is busy, so the two threads share one core.
+        let spent = TimeSpent { real: Duration::from_secs(seconds), cpu: Duration::from_secs(seconds) };
+        Speed { spent, finished_seeds, wanted_seeds, threads: 2, budget: None }
     }
 
     #[test]
@@ -132,7 +136,7 @@ mod tests {
             text.starts_with("a seed simulates 40s of faults") && text.contains("the servers' ElectionTick"),
             "{text}"
         );
-        assert!(text.contains("it costs 3.000 s on one core, so all 200 take about 5 minutes"), "{text}");
+        assert!(text.contains("it costs 1.500 s of CPU time, so all 200 take about 5 minutes"), "{text}");
         assert_eq!(long.take_due(speed(9, 6, 200)), None);
 
         let budget = Some(Duration::from_secs(60));

@@ -21,7 +21,13 @@ pub(crate) fn print_observations(report: &Report, out: &mut dyn Write) -> Result
 }
 
 /// Prints the few steps that a failing seed of `--faults` needs, as text or as JSON.
-pub(crate) fn print_steps(seed: u64, fewest: &ShrunkFaults, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
+pub(crate) fn print_steps(
+    seed: u64,
+    fewest: &ShrunkFaults,
+    is_cancelled: bool,
+    is_text: bool,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
     let ShrunkFaults { runner, plan, original_step_count: before, runs, finding, failure } = fewest;
     let after = plan.steps.len();
     let command = runner.command_for_seed(seed);
@@ -32,7 +38,14 @@ pub(crate) fn print_steps(seed: u64, fewest: &ShrunkFaults, is_text: bool, out: 
         for step in &plan.steps {
             steps.push(json!({ "number": step.number, "at_us": step.at, "text": step.to_string() }));
         }
-        let shrunk = json!({ "name": "faults", "message": message, "before": before, "after": after, "steps": steps });
+        let shrunk = json!({
+            "name": "faults",
+            "message": message,
+            "before": before,
+            "after": after,
+            "steps": steps,
+            "interrupted": is_cancelled,
+        });
         return Ok(Line::ShrunkTest { seed, command, shrunk }.print(out)?);
     }
 
@@ -40,7 +53,8 @@ pub(crate) fn print_steps(seed: u64, fewest: &ShrunkFaults, is_text: bool, out: 
         0 => format!("{} servers and no snapshots", plan.servers),
         interval => format!("{} servers and a snapshot every {interval} entries", plan.servers),
     };
-    writeln!(out, "\nseed {seed} needs {after} of its {before} steps, with {cluster} (shrunk in {runs} runs)")?;
+    let verb = if is_cancelled { "fails with" } else { "needs" };
+    writeln!(out, "\nseed {seed} {verb} {after} of its {before} steps, with {cluster} (shrunk in {runs} runs)")?;
     for step in &plan.steps {
         writeln!(out, "{:>10}    {step}", seconds(step.at))?;
     }

@@ -15,6 +15,7 @@ use crate::cli::results::runs::Runs;
 use crate::environment::Environment;
 use raftbox_event::printable;
 use raftbox_event::units::Span;
+use raftbox_tools::search::OPEN_SEED_COUNT;
 use std::io::{self, Write};
 use std::ops::Range;
 
@@ -35,6 +36,11 @@ pub(crate) fn print_command(
 ) -> io::Result<()> {
     out.flush()?;
     writeln!(err, "{FAINT}running{FAINT:#} {}", runs.command(budget))
+}
+
+/// Says that the end of the budget has left out a part of the explanation.
+pub(crate) fn print_incomplete_explanation(err: &mut dyn Write) -> io::Result<()> {
+    writeln!(err, "note: the budget ended before the explanation was complete; `raftbox replay` has no budget")
 }
 
 /// Prints an error. It ignores a failed write, which it could report nowhere.
@@ -60,6 +66,7 @@ pub(crate) fn print_title(subject: &str, environment: &Environment, out: &mut dy
 pub(crate) fn describe_seeds(seeds: &Range<u64>) -> String {
     match seeds.end.saturating_sub(1) {
         last if last <= seeds.start => format!("seed {}", seeds.start),
+        _ if seeds.end - seeds.start == OPEN_SEED_COUNT => format!("seeds from {}", seeds.start),
         last => format!("seeds {} to {last}", seeds.start),
     }
 }

@@ -252,6 +252,8 @@ pub(crate) struct Search {
     events: u64,
     /// The real time.
     wall_us: u64,
+    /// The CPU time of the seeds, without builds and explanations. It is 0 in a merge.
+    cpu_us: u64,
     /// After a failed build: the messages of the compiler.
     #[serde(skip_serializing_if = "Option::is_none")]
     build: Option<String>,
@@ -302,6 +304,7 @@ pub(crate) fn search(summary: &Summary, accounts: &[SeedAccount]) -> Value {
         accounts: accounts.to_vec(),
         events: summary.events,
         wall_us: u64::try_from(summary.wall.as_micros()).unwrap_or(u64::MAX),
+        cpu_us: u64::try_from(summary.spent.cpu.as_micros()).unwrap_or(u64::MAX),
         build: about.build.clone(),
         totals: (about.tested != Tested::Test).then(totals),
         coverage: (about.tested != Tested::Guests).then(|| tally.coverage.summary()),
@@ -342,7 +345,8 @@ pub(crate) enum Line {
         accounts: Vec<SeedAccount>,
         rows: Vec<Value>,
     },
-    /// `--shrink` has shrunk a test. `shrunk` has `name`, `message`, `before`, `after` and `steps`.
+    /// `--shrink` has shrunk a test. `shrunk` has `name`, `message`, `before`, `after`, `steps` and
+    /// `interrupted`.
     ShrunkTest { seed: u64, command: String, shrunk: Value },
     /// `--save-files` has saved files.
     Kept { seed: u64, kept: Vec<String> },

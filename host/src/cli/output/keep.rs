@@ -8,10 +8,12 @@ use super::frame::print_next;
 use super::paint::{DOUBT, format_seed_count, print_marked, print_row};
 use crate::environment::{Environment, quoted};
 use crate::kept::FOLDER;
+use raftbox_event::units::seconds;
 use raftbox_scenario::kept::Kept;
-use raftbox_tools::keep::{Measured, Rate};
+use raftbox_tools::keep::{Measured, Rate, Status};
 use std::io::{self, Write};
 use std::path::Path;
+use std::time::Duration;
 
 /// Prints the file that was written, and how reliable it is. `description` has its situation or schedule in words.
 pub(crate) fn print_kept_file(
@@ -26,35 +28,62 @@ pub(crate) fn print_kept_file(
     let label = if kept.is_of_test() { "schedule" } else { "situation" };
     print_row(label, description, width, out)?;
 
-    let reliability = format!("it {}, so {}", describe_rate(&measured.rate), describe_promise(kept.seeds));
-    print_row("measured", &reliability, width, out)?;
+    let rate = &measured.rate;
+    if kept.unmeasured {
+        let evidence = match rate.runs {
+            0 => "no fresh seed has run".into(),
+            _ => format!("it {}, too few for a rate", describe_rate(rate)),
+        };
+        print_row("unmeasured", &format!("{evidence}, so {}", describe_risk(kept.seeds)), width, out)?;
+    } else {
+        print_row("measured", &format!("it {}, so {}", describe_rate(rate), describe_promise(kept.seeds)), width, out)?;
+    }
     if measured.other_failures > 0 {
         let note = format!("{} of those seeds had another failure, which can outlast the fix", measured.other_failures);
         print_marked('·', DOUBT, &note, width, out)?;
     }
 
-    let advice = format!("{}, after {} runs; commit this file", path.display(), measured.total_runs);
-    print_row("kept", &advice, width, out)?;
+    let advice =
+        if kept.unmeasured { "for a reliable file, run `raftbox keep` for longer" } else { "commit this file" };
+    print_row("kept", &format!("{}, after {} runs; {advice}", path.display(), measured.total_runs), width, out)?;
     if !path.components().any(|part| part.as_os_str() == FOLDER) {
         writeln!(out, "note: this file lies outside {FOLDER}, so `raftbox test` runs it only if you name it")?;
     }
 
     let command = format!("raftbox test {}", quoted(&path.to_string_lossy()));
-    print_next(&[(&command, "fails until the bug is fixed")], out)
+    let is_known_to_fail = rate.first_failing_seed.is_some();
+    let purpose = if is_known_to_fail { "fails until the bug is fixed" } else { "shows whether it finds the bug" };
+    print_next(&[(&command, purpose)], out)
 }
 
-/// Says why there is no file.
-pub(crate) fn print_refusal(reason: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+/// Says why there is no file. `limit` is the flag that has ended the search.
+pub(crate) fn print_refusal(
+    reason: &str,
+    limit: &str,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
     let text = format!(
-        "raftbox found no reliable file, and wrote none: {reason}. Try a larger --runs, or keep another failing seed"
+        "raftbox found no reliable file, and wrote none: {reason}. Try a larger {limit}, or keep another failing seed"
     );
     print_marked('?', DOUBT, &text, environment.width, out)
 }
 
-/// Returns the comment inside a file that runs this many seeds.
-pub(crate) fn file_comment(rate: &Rate, seed_count: u64) -> String {
+/// Returns the comment inside a file.
+pub(crate) fn file_comment(kept: &Kept, rate: &Rate) -> String {
+    if kept.unmeasured {
+        let evidence = match rate.first_failing_seed {
+            Some(seed) => format!("With the bug, seed {seed} failed"),
+            None => "None of its seeds is known to fail".into(),
+        };
+        let risk = describe_risk(kept.seeds);
+        return format!(
+            "# A regression test from `raftbox keep`, which had no time to measure it.\n# {evidence}, and {risk}."
+        );
+    }
+
     let evidence = describe_rate(rate);
-    let promise = describe_promise(seed_count);
+    let promise = describe_promise(kept.seeds);
     format!("# A regression test from `raftbox keep`. With the bug, it {evidence}.\n# So {promise}.")
 }
 
@@ -64,4 +93,41 @@ pub(crate) fn describe_rate(Rate { failures, runs, .. }: &Rate) -> String {
 
 fn describe_promise(seed_count: u64) -> String {
     format!("the chance that all {} miss the bug is below 1 %", format_seed_count(seed_count))
+}
+
+fn describe_risk(seed_count: u64) -> String {
+    format!("the chance that all {} miss the bug is unknown", format_seed_count(seed_count))
+}
+
+/// Describes the work so far, which has taken `cpu_time`. `runs_max` limits the choice of a file, and then its
+/// measurement.
+pub(crate) fn describe_status(status: Status, runs_max: Option<u64>, cpu_time: Duration) -> String {
+    let Status { total_runs, is_measuring, runs, failures } = status;
+    let rate = match runs {
+        _ if is_measuring => format!("the file fails {failures} of {runs} fresh seeds"),
+        0 => "no file has run yet".into(),
+        _ => format!("the best file so far fails {failures} of {runs} seeds"),
+    };
+    let limit = runs_max.map(|runs_max| format!(" of at most {}", 2 * runs_max)).unwrap_or_default();
+    let cost = seconds((cpu_time.as_micros() / u128::from(total_runs.max(1))).try_into().unwrap_or(u64::MAX));
+    format!("{rate}; {total_runs}{limit} runs, each {cost} of CPU time")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_status_has_the_rate_so_far_and_the_cost_of_a_run() {
+        let racing = Status { total_runs: 18, is_measuring: false, runs: 3, failures: 2 };
+        let cpu_time = Duration::from_secs(126);
+        assert_eq!(
+            describe_status(racing, Some(300), cpu_time),
+            "the best file so far fails 2 of 3 seeds; 18 of at most 600 runs, each 7.000 s of CPU time"
+        );
+        assert_eq!(
+            describe_status(Status { is_measuring: true, ..racing }, None, cpu_time),
+            "the file fails 2 of 3 fresh seeds; 18 runs, each 7.000 s of CPU time"
+        );
+    }
 }

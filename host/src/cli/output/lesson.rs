@@ -9,6 +9,7 @@ use super::paint::{BAD, BOLD, FAINT, GOOD, wrap};
 use crate::checked_lesson::Checked;
 use crate::environment::{Environment, quoted};
 use crate::paths::is_scenario_file;
+use crate::progress::Wait;
 use raftbox_event::printable;
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::teaching::{About, LESSONS, Lesson, OPTIONS_MAX};
@@ -165,6 +166,7 @@ impl LessonPrinter<'_> {
             self.out.flush()?;
 
             let mut line = String::new();
+            let _waiting_for_user = Wait::without_lines();
             if input.read_line(&mut line)? == 0 {
                 writeln!(self.out)?;
                 return Ok(None);

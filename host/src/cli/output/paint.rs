@@ -122,8 +122,8 @@ pub(crate) fn format_seed_count(count: u64) -> String {
 }
 
 /// Returns a count per second, for the line on speed.
-pub(crate) fn per_second(count: u64, wall_us: u64) -> u64 {
-    u64::try_from(u128::from(count) * 1_000_000 / u128::from(wall_us.max(1))).unwrap_or(u64::MAX)
+pub(crate) fn per_second(count: u64, micros: u64) -> u64 {
+    u64::try_from(u128::from(count) * 1_000_000 / u128::from(micros.max(1))).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

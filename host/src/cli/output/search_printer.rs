@@ -158,13 +158,15 @@ impl<'a> SearchPrinter<'a> {
 pub(crate) fn describe_early_stop(summary: &Summary) -> Option<String> {
     let ran = format_thousands(summary.seeds);
     let wanted = format_seed_count(summary.wanted);
+    let is_open_ended = summary.about.is_open_ended();
     let reason = match summary.stopped? {
         Stop::Interrupted => "interrupted",
         Stop::Budget => "the budget ended",
         Stop::FailFast => "stopped by --fail-fast",
         Stop::Error => "an error ended the hunt",
         Stop::Unread => "stopped",
+        Stop::Incomplete if is_open_ended => "not all shards have used their budget",
         Stop::Incomplete => return Some(format!("the ledgers have only {ran} of {wanted}")),
     };
-    Some(format!("{reason} after {ran} of {wanted}"))
+    Some(if is_open_ended { reason.to_owned() } else { format!("{reason} after {ran} of {wanted}") })
 }

@@ -6,6 +6,7 @@
 use super::json::Line;
 use super::paint::{FAINT, wrap};
 use crate::Error;
+use crate::cli::deadline::EarlyEnd;
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::shrunk_run::ShrunkRun;
 use crate::environment::quoted;
@@ -17,8 +18,8 @@ use std::path::Path;
 
 /// Prints the result as a scenario file. All other lines are comments, so the user can redirect the output.
 pub(crate) fn print_scenario(shrunk_run: &ShrunkRun, out: &mut dyn Write) -> Result<(), Error> {
-    if shrunk_run.is_interrupted {
-        writeln!(out, "{FAINT}# Interrupted: this is the best result so far.{FAINT:#}")?;
+    if let Some(early_end) = shrunk_run.early_end {
+        writeln!(out, "{FAINT}# Note: {}.{FAINT:#}", describe_early_end(early_end))?;
     }
     writeln!(out, "{FAINT}# {}; {} runs.{FAINT:#}", describe_size(&shrunk_run.shrunk), shrunk_run.shrunk.runs)?;
     let command = format!("raftbox run ./FILE.toml{}", shrunk_run.guest_flag);
@@ -68,13 +69,13 @@ fn step_lines(shrunk_run: &ShrunkRun) -> Vec<String> {
 /// Prints how far a run was shrunk, and the command that runs its cluster file.
 pub(crate) fn print_saved_cluster(
     shrunk: &Shrunk,
-    is_interrupted: bool,
+    early_end: Option<EarlyEnd>,
     file: &Path,
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let mut result = format!("{} steps shrunk to {} in {} runs", shrunk.before, shrunk.len(), shrunk.runs);
-    if is_interrupted {
-        result += ", then interrupted";
+    if let Some(early_end) = early_end {
+        result += &format!(", then {early_end}");
     }
     writeln!(out, "{result}: raftbox test {} --seeds {}", quoted(&file.to_string_lossy()), shrunk.plan.seed)
 }
@@ -87,7 +88,7 @@ pub(crate) fn json(shrunk_run: &ShrunkRun) -> Line {
         steps: shrunk_run.shrunk.len(),
         before: shrunk_run.shrunk.before,
         runs: shrunk_run.shrunk.runs,
-        interrupted: shrunk_run.is_interrupted,
+        interrupted: shrunk_run.early_end.is_some(),
         toml: to_toml(shrunk_run),
         accounts: Vec::from_iter(shrunk_run.seed_account.clone()),
         rows: shrunk_run.rows.iter().map(|row| json!({ "step": row.sentence(), "nodes": row.lines() })).collect(),
@@ -97,6 +98,11 @@ pub(crate) fn json(shrunk_run: &ShrunkRun) -> Line {
 /// Returns the result as a scenario file.
 fn to_toml(shrunk_run: &ShrunkRun) -> String {
     told(&shrunk_run.shrunk, &format!("Shrunk from {}, seed {}.", shrunk_run.scenario_name, shrunk_run.seed))
+}
+
+/// Says what is known about the result of shrinking that has ended early.
+pub(crate) fn describe_early_end(early_end: EarlyEnd) -> String {
+    format!("{early_end}, so this is the best result so far. It still fails, but may not need all its steps")
 }
 
 /// Returns a text such as `4 steps of 60, 3 nodes, 1 client`.

@@ -19,12 +19,14 @@ pub(crate) fn print_text(
     language: Language,
     out: &mut dyn Write,
 ) -> std::io::Result<()> {
-    let ShrunkFailure { failure, points_before_and_after: (before, after), runs, story, command } = shrunk;
+    let ShrunkFailure { failure, points_before_and_after: (before, after), runs, is_cancelled, story, command } =
+        shrunk;
     let Failure { property: test, what: message, .. } = failure;
     let word = thread_word(language);
 
     let needed = match after {
         0 => "fails without interruptions too".into(),
+        _ if *is_cancelled => format!("fails with {after} of its {before} interruptions (shrunk in {runs} runs)"),
         1 if *before == 1 => "needs its only interruption".into(),
         _ => format!("needs {after} of its {before} interruptions (shrunk in {runs} runs)"),
     };
@@ -41,9 +43,15 @@ pub(crate) fn print_text(
 
 /// Prints one line with all steps.
 pub(crate) fn print_json(seed: u64, shrunk: &ShrunkFailure, out: &mut dyn Write) -> std::io::Result<()> {
-    let ShrunkFailure { failure, points_before_and_after: (before, after), story, command, .. } = shrunk;
-    let shrunk =
-        json!({ "name": failure.property, "message": failure.what, "before": before, "after": after, "steps": story });
+    let ShrunkFailure { failure, points_before_and_after: (before, after), is_cancelled, story, command, .. } = shrunk;
+    let shrunk = json!({
+        "name": failure.property,
+        "message": failure.what,
+        "before": before,
+        "after": after,
+        "steps": story,
+        "interrupted": is_cancelled,
+    });
     Line::ShrunkTest { seed, command: command.clone(), shrunk }.print(out)
 }
 

@@ -57,7 +57,7 @@ pub(crate) struct Totals {
     pub(crate) linearizable: usize,
     pub(crate) not_linearizable: usize,
     pub(crate) inconclusive: usize,
-    pub(crate) wall_time: Duration,
+    pub(crate) cpu_time: Duration,
     /// The most memory that one history has needed.
     pub(crate) memory: Size,
 }

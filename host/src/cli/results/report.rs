@@ -35,6 +35,7 @@ pub(crate) struct Report<'a> {
     /// The number of calls into nodes.
     pub(crate) turns: u64,
     pub(crate) wall_us: u64,
+    pub(crate) cpu_us: u64,
     pub(crate) rulings: Vec<Ruling>,
     /// The story, and the last state of each node.
     pub(crate) summary: Summary,

@@ -6,6 +6,7 @@
 use crate::cluster::Changes;
 use crate::subject::Subject;
 use raftbox_event::units::Span;
+use raftbox_tools::search::OPEN_SEED_COUNT;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::ops::Range;
@@ -47,7 +48,9 @@ impl Runs {
         }
 
         let [before, after] = self.subject.command();
-        let seeds = self.seeds.as_ref().map(|seeds| format!(" --seeds {}..{}", seeds.start, seeds.end));
+        let is_implied = budget.is_some() && self.seeds == Some(0..OPEN_SEED_COUNT);
+        let seeds =
+            self.seeds.as_ref().filter(|_| !is_implied).map(|seeds| format!(" --seeds {}..{}", seeds.start, seeds.end));
         let budget = budget.map(|budget| format!(" --budget {budget}"));
         let limits = seeds.unwrap_or_default() + &budget.unwrap_or_default();
         format!("raftbox {before}{limits}{}{after}", self.changes.flags())

@@ -7,6 +7,7 @@
 //! each one gets a [`Row`] with the logs of the nodes after it.
 
 use super::account::SeedAccount;
+use crate::cli::deadline::EarlyEnd;
 use crate::cluster::Built;
 use raftbox_scenario::plan::Header;
 use raftbox_tools::shrink::{Shrunk, shrunk_header};
@@ -36,8 +37,8 @@ pub(crate) struct ShrunkRun {
     pub(crate) guest_flag: String,
     /// The release that made the run, if it is an earlier one.
     pub(crate) release: Option<&'static str>,
-    /// Whether an interrupt ended the shrinking early.
-    pub(crate) is_interrupted: bool,
+    /// The reason why the shrinking has ended early, if it has. The result can then have steps that it does not need.
+    pub(crate) early_end: Option<EarlyEnd>,
     /// The account of the result, with the faults that it needs.
     pub(crate) seed_account: Option<SeedAccount>,
     /// Its large steps with the logs after each.

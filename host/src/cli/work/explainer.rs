@@ -7,13 +7,14 @@
 //! 2. It runs *trials*: many changed plans, which show the faults that the failure needs. With `--likelihood`, they
 //!    also show the events between which the failure became certain.
 //!
-//! The trials take much longer, so the user gets all accounts before the first trial.
+//! The trials take much longer, so the user gets all accounts before the first trial. The end of a budget stops
+//! both phases, but only after the first account.
 
 use super::cached_accounts;
 use crate::cli::arguments::run_files::Questions;
+use crate::cli::deadline::{Deadline, EarlyEnd};
 use crate::cli::interrupts;
 use crate::cli::output::account;
-use crate::cli::output::waiting::Waiting;
 use crate::cli::results::account::SeedAccount;
 use crate::cluster::{Built, Nodes};
 use crate::environment::{Environment, quoted};
@@ -31,8 +32,13 @@ pub(crate) struct Explainer<'a> {
     pub(crate) nodes: &'a Nodes,
     pub(crate) threads: usize,
     pub(crate) environment: &'a Environment,
-    /// The writer for progress messages.
+    /// The writer for notes and warnings.
     pub(crate) err: &'a mut dyn Write,
+    /// Ends the trials and all other work of this explainer. By default it has no budget.
+    pub(crate) deadline: Deadline,
+    /// Whether the end of the budget has left out an account or a trial.
+    pub(crate) is_out_of_budget: bool,
+    has_built_account: bool,
 }
 
 /// A violation that gets an account.
@@ -74,7 +80,24 @@ pub(crate) fn cases_of_search<'a>(built: &Built, summary: &'a Summary, questions
     cases
 }
 
-impl Explainer<'_> {
+impl<'a> Explainer<'a> {
+    pub(crate) fn new(nodes: &'a Nodes, threads: usize, environment: &'a Environment, err: &'a mut dyn Write) -> Self {
+        let deadline = Deadline::after(None);
+        Self { nodes, threads, environment, err, deadline, is_out_of_budget: false, has_built_account: false }
+    }
+
+    /// Whether the next account can be built. A signal allows none, and a used budget only the first.
+    pub(crate) fn has_time_for_account(&mut self) -> bool {
+        if self.has_built_account { self.early_end().is_none() } else { interrupts::received().is_none() }
+    }
+
+    /// Returns the reason why the work must end now, and remembers if that is the budget.
+    pub(crate) fn early_end(&mut self) -> Option<EarlyEnd> {
+        let early_end = self.deadline.early_end();
+        self.is_out_of_budget |= early_end == Some(EarlyEnd::Budget);
+        early_end
+    }
+
     /// Prints and returns an account for each group of a plan's failures.
     pub(crate) fn explain_run(
         &mut self,
@@ -111,11 +134,16 @@ impl Explainer<'_> {
         self.explain_cases(&cases_of_search(built, summary, questions), out)
     }
 
-    /// Returns the account of a case, without its trials. Returns `None` after an interrupt.
-    pub(crate) fn build_account(&self, case: &Case<'_>) -> Result<Option<SeedAccount>, Error> {
+    /// Returns the account of a case, without its trials. Returns `None` if the work has ended early.
+    pub(crate) fn build_account(&mut self, case: &Case<'_>) -> Result<Option<SeedAccount>, Error> {
         let Case { header, breach, failures, .. } = case;
         let _progress = self.environment.show_progress(&format!("explaining seed {}", header.plan.seed));
-        let account = self.nodes.account(header, breach, failures, self.environment, interrupts::stop_flag())?;
+        let grace = (!self.has_built_account).then(|| self.deadline.grace());
+        let account = self.nodes.account(header, breach, failures, self.environment, self.deadline.stop_flag())?;
+        drop(grace);
+        self.has_built_account = true;
+        self.is_out_of_budget |= account.is_none() && interrupts::received().is_none();
+
         let mut seed_account = account.map(|account| SeedAccount::new(header, account));
         if let Some(SeedAccount { seed, account, .. }) = &mut seed_account
             && debug::can_open(self.nodes, &header.plan.scenario)
@@ -125,7 +153,7 @@ impl Explainer<'_> {
         Ok(seed_account)
     }
 
-    /// Prints all accounts, and then the results of their trials. An interrupt leaves out the remaining accounts.
+    /// Prints all accounts, and then the results of their trials. An early end leaves out the remaining accounts.
     fn explain_cases(&mut self, cases: &[Case<'_>], out: &mut dyn Write) -> Result<Vec<SeedAccount>, Error> {
         out.flush()?;
 
@@ -159,7 +187,10 @@ impl Explainer<'_> {
     /// Runs changed plans, to find the faults that a failure needs, and the events between which it became certain.
     pub(crate) fn run_trials(&mut self, seed_account: &mut SeedAccount, case: &Case<'_>) -> Result<(), Error> {
         let Case { header, breach, .. } = case;
-        let stop = interrupts::stop_flag();
+        if self.early_end().is_some() {
+            return Ok(());
+        }
+        let stop = self.deadline.stop_flag();
 
         // First try without the suspected faults. Then try without the legal but rare behaviours of the machine that
         // the seed has chosen.
@@ -169,13 +200,13 @@ impl Explainer<'_> {
         drop(progress);
 
         if case.wants_likelihood {
-            let mut waiting = Waiting::new(self.environment, self.err);
-            let progress = &mut |runs| waiting.update(|| format!("measuring the likelihood: {runs} runs"));
+            let wait = self.environment.show_progress("measuring the likelihood");
+            let progress = &mut |runs| wait.set_status(&format!("{runs} runs"));
             seed_account.likelihood = self.nodes.measure_likelihood(header, breach, self.threads, progress, stop)?;
             seed_account.account.certain = seed_account.likelihood.as_ref().map(Likelihood::words);
         }
 
-        if interrupts::received().is_none() {
+        if self.early_end().is_none() {
             cached_accounts::keep(self.nodes, header, seed_account, self.environment);
         }
         Ok(())

@@ -9,8 +9,7 @@
 
 use super::explainer::Explainer;
 use super::shrinking::write_cluster;
-use crate::cli::interrupts;
-use crate::cli::output::waiting::Waiting;
+use crate::cli::deadline::EarlyEnd;
 use crate::cluster::{Built, with_engine};
 use crate::environment::quoted;
 use crate::{Error, Summary};
@@ -44,7 +43,8 @@ pub(crate) fn write(
         let (header, breach) = without_idle_failpoints(built, seed, breach)?;
         match find_harm(built, &header, &breach, explainer)? {
             None => {
-                reason_for_no_file = "interrupted";
+                let is_out_of_budget = explainer.deadline.early_end() == Some(EarlyEnd::Budget);
+                reason_for_no_file = if is_out_of_budget { "the budget ended" } else { "interrupted" };
                 break;
             }
             Some(Harm { found: None, runs, completed }) => {
@@ -63,17 +63,17 @@ pub(crate) fn write(
     Ok(writeln!(out, "{reason_for_no_file}, so {file_name} was not written")?)
 }
 
-/// Tries many faults after one violation, and shows the progress. Returns `None` after an interrupt.
+/// Tries many faults after one violation, and shows the progress. Returns `None` if it has ended early.
 fn find_harm(
     built: &Built,
     header: &Header,
     breach: &Breach,
-    explainer: &mut Explainer<'_>,
+    explainer: &Explainer<'_>,
 ) -> Result<Option<Harm>, Error> {
     let seed = header.plan.seed;
-    let mut waiting = Waiting::new(explainer.environment, explainer.err);
-    let progress = &mut |runs| waiting.update(|| format!("aiming faults in seed {seed}: {runs} tries"));
-    Ok(built.nodes.find_harm((header, breach), explainer.threads, progress, interrupts::stop_flag())?)
+    let wait = explainer.environment.show_progress(&format!("aiming faults in seed {seed}"));
+    let progress = &mut |runs| wait.set_status(&format!("{runs} tries"));
+    Ok(built.nodes.find_harm((header, breach), explainer.threads, progress, explainer.deadline.stop_flag())?)
 }
 
 /// Returns the header of a seed with its violation. If the programs have no failpoints, the header asks for none.

@@ -1,10 +1,11 @@
 //! Follows a search while its seeds run: prints failures, shows a bar or lines for CI logs, and decides when to stop.
 //!
-//! The library calls [`Progress`] as its [`Observer`]. A search stops early after Ctrl-C, or if nobody reads its
-//! results.
+//! The library calls [`Progress`] as its [`Observer`]. A search stops early after Ctrl-C, if nobody reads its results,
+//! or if the rest of its budget is needed to explain a failure.
 
 use crate::Summary;
 use crate::cli::arguments::execution::Execution;
+use crate::cli::deadline::share_for_explaining;
 use crate::cli::interrupts;
 use crate::cli::output::cost::{CostNote, Speed};
 use crate::cli::output::deferred::DeferredErrors;
@@ -12,18 +13,14 @@ use crate::cli::output::paint::{format_seed_count, format_thousands, wrap};
 use crate::cli::output::search;
 use crate::cli::output::search_printer::SearchPrinter;
 use crate::environment::ENDS_SEEDS;
-use crate::progress::LineSchedule;
-use indicatif::{HumanDuration, ProgressBar, ProgressState, ProgressStyle};
-use raftbox_event::units::Span;
+use crate::progress::{Wait, format_line};
+use indicatif::{HumanDuration, ProgressBar, ProgressFinish, ProgressState, ProgressStyle};
 use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::ledger::Before;
 use raftbox_tools::search::{Observer, Stop};
 use std::io::Write;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-
-/// The first line comes after 30 s, and the pauses grow to 300 s. Some CI systems end a job after ten silent minutes.
-const PROGRESS_LINES: LineSchedule = LineSchedule::in_seconds(30, 300);
 
 /// Follows a search while it runs.
 ///
@@ -33,7 +30,7 @@ pub(crate) struct Progress<'a, 'b> {
     bar: ProgressBar,
     /// Whether a file gets the results. The search is then useful even if nobody reads its output.
     has_result_file: bool,
-    line_schedule: LineSchedule,
+    wait: Wait,
     /// Whether `handle_wait` has run.
     has_handled_wait: bool,
     cost_note: Option<CostNote>,
@@ -49,21 +46,18 @@ impl<'a, 'b> Progress<'a, 'b> {
         out: &'a mut DeferredErrors<'b>,
         err: &'a mut dyn Write,
     ) -> Self {
+        let has_lines = !printer.environment.progress && !printer.is_quiet;
         Self {
             printer,
             bar: ProgressBar::hidden(),
             has_result_file: execution.ledger.is_some() || execution.reports.junit.is_some(),
-            line_schedule: PROGRESS_LINES,
+            wait: if has_lines { Wait::with_lines("searching") } else { Wait::without_lines() },
             has_handled_wait: false,
             cost_note: printer.seed_length.map(CostNote::new),
             execution,
             out,
             err,
         }
-    }
-
-    pub(crate) fn clear_bar(&self) {
-        self.bar.finish_and_clear();
     }
 }
 
@@ -74,7 +68,11 @@ impl Observer for Progress<'_, '_> {
 
         drop(search::print_title(self.printer, earlier_results, self.out));
         if self.printer.environment.progress {
-            self.bar = seed_bar(seed_count);
+            let bar = match self.budget_of_open_search() {
+                Some(budget) => time_bar(budget),
+                None => seed_bar(seed_count),
+            };
+            self.bar = bar.with_finish(ProgressFinish::AndClear);
         }
     }
 
@@ -98,6 +96,8 @@ impl Observer for Progress<'_, '_> {
             Some(Stop::Interrupted)
         } else if self.out.has_failed() && !self.has_result_file {
             Some(Stop::Unread)
+        } else if self.execution.time_limit().is_some_and(|budget| needs_rest_of_budget(summary, budget)) {
+            Some(Stop::Budget)
         } else {
             None
         }
@@ -105,10 +105,13 @@ impl Observer for Progress<'_, '_> {
 }
 
 impl Progress<'_, '_> {
-    /// Updates the bar. Without a bar, it prints a line from time to time.
-    fn show_progress(&mut self, summary: &Summary) {
-        self.bar.set_position(summary.seeds);
+    /// Returns the budget, if nothing else ends the search.
+    fn budget_of_open_search(&self) -> Option<Duration> {
+        self.execution.time_limit().filter(|_| self.printer.about.is_open_ended())
+    }
 
+    /// Updates the bar, and the text of the progress lines.
+    fn show_progress(&mut self, summary: &Summary) {
         // The short text has the causes only at the end. With the first failing seed, a user need not wait for that.
         let mut status = format!("{} failed", summary.failed.len());
         if let Some(seed) = summary.first() {
@@ -117,30 +120,36 @@ impl Progress<'_, '_> {
         if raftbox_programs::is_optimizing() {
             status += ", compiling faster code";
         }
-        self.bar.set_message(status.clone());
 
-        let has_bar = self.printer.environment.progress;
-        let wants_lines = self.printer.reports.is_text() && !self.printer.is_quiet && summary.wanted > 1;
-        if wants_lines && summary.stopped.is_none() {
-            self.show_cost(summary);
-        }
-        if self.line_schedule.take_due(summary.wall) && wants_lines && !has_bar {
+        if let Some(budget) = self.budget_of_open_search() {
+            let time_left = HumanDuration(budget.saturating_sub(summary.spent.real));
+            let status = format!("{} ran, {status}, {time_left:#} left", format_seed_count(summary.seeds));
+            self.wait.set_status(&status);
+            self.bar.set_position(summary.spent.real.as_secs());
+            self.bar.set_message(status);
+        } else {
             let ran = format_thousands(summary.seeds);
-            let wanted = format_seed_count(summary.wanted);
-            drop(writeln!(self.err, "after {} s: {ran} of {wanted} ran, {status}", summary.wall.as_secs()));
+            self.wait.set_status(&format!("{ran} of {} ran, {status}", format_seed_count(summary.wanted)));
+            self.bar.set_position(summary.seeds);
+            self.bar.set_message(status);
+        }
+
+        let wants_cost = self.printer.reports.is_text() && !self.printer.is_quiet && summary.wanted > 1;
+        if wants_cost && summary.stopped.is_none() {
+            self.show_cost(summary);
         }
     }
 
     fn show_cost(&mut self, summary: &Summary) {
         let speed = Speed {
-            elapsed: summary.wall,
+            spent: summary.spent,
             finished_seeds: summary.seeds,
             wanted_seeds: summary.wanted,
             threads: self.execution.threads() as u64,
-            budget: self.execution.budget.map(|Span(micros)| Duration::from_micros(micros)),
+            budget: self.execution.time_limit(),
         };
         if let Some(text) = self.cost_note.as_mut().and_then(|note| note.take_due(speed)) {
-            let line = format!("after {} s: {text}", summary.wall.as_secs());
+            let line = format_line(&format!("searching: {text}"));
             let environment = self.printer.environment;
             let line = if environment.progress { wrap(&line, 0, environment.width) } else { line };
             self.bar.suspend(|| drop(writeln!(self.err, "{line}")));
@@ -157,6 +166,16 @@ impl Progress<'_, '_> {
             self.bar.suspend(|| drop(writeln!(self.err, "{text}")));
         }
     }
+}
+
+/// Whether a search has a violation, and only the share for its explanation is left of the budget.
+fn needs_rest_of_budget(summary: &Summary, budget: Duration) -> bool {
+    summary.spent.real + share_for_explaining(budget) >= budget && summary.failed.len() > summary.undecided_seeds()
+}
+
+fn time_bar(budget: Duration) -> ProgressBar {
+    let style = ProgressStyle::with_template("{bar:20} {msg}").expect("the template is valid");
+    ProgressBar::new(budget.as_secs()).with_style(style)
 }
 
 fn seed_bar(seed_count: u64) -> ProgressBar {
@@ -179,6 +198,7 @@ fn format_time_left(finished_seeds: u64, estimate: Duration) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use raftbox_tools::search::About;
 
     #[test]
     fn the_bar_estimates_no_time_before_the_first_seed_ends() {
@@ -187,9 +207,19 @@ mod tests {
     }
 
     #[test]
-    fn signs_of_life_become_rare_but_never_stop() {
-        let mut lines = PROGRESS_LINES;
-        let seconds = Vec::from_iter((0..1_100).filter(|second| lines.take_due(Duration::from_secs(*second))));
-        assert_eq!(seconds, [30, 60, 120, 240, 480, 780, 1080]);
+    fn only_a_violation_takes_the_last_quarter_of_the_budget_from_the_search() {
+        let violation = Failure::new("liveness", Some(1), String::new());
+        let undecided = Failure::new("liveness", None, String::new());
+        for (failure, seconds, expected) in [
+            (Some(&violation), 75, true),
+            (Some(&violation), 74, false),
+            (Some(&undecided), 99, false),
+            (None, 99, false),
+        ] {
+            let mut summary =
+                Summary::from_failures(About::default(), 1, failure.map(|failure| (0, vec![failure.clone()])));
+            summary.spent.real = Duration::from_secs(seconds);
+            assert_eq!(needs_rest_of_budget(&summary, Duration::from_secs(100)), expected, "{failure:?} {seconds}");
+        }
     }
 }

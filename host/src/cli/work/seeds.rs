@@ -9,12 +9,10 @@ use crate::cli::output::cover::CoverFile;
 use crate::cli::output::deferred::DeferredErrors;
 use crate::cli::output::search_printer::SearchPrinter;
 use crate::{Error, Search, Summary};
-use raftbox_event::units::Span;
 use raftbox_tools::files;
 use raftbox_tools::search::{About, Searchable, record_search_without_program, shard};
 use std::io::Write;
 use std::ops::Range;
-use std::time::Duration;
 
 /// Returns the options with the shard of this process.
 pub(crate) fn prepare(execution: &Execution, seeds: &Range<u64>, err: &mut dyn Write) -> Execution {
@@ -50,6 +48,7 @@ pub(crate) fn search(
     err: &mut dyn Write,
 ) -> Result<(Summary, Result<(), Error>), Error> {
     let (shard, shard_count) = execution.shard();
+    let has_several_seeds = seeds.end - seeds.start > 1;
     let mut search = Search::new(Ok(searchable), seeds).shard(shard, shard_count).jobs(execution.threads());
     if execution.twice {
         search = search.twice();
@@ -57,8 +56,9 @@ pub(crate) fn search(
     if execution.fail_fast {
         search = search.fail_fast();
     }
-    if let Some(Span(micros)) = execution.budget {
-        search = search.budget(Duration::from_micros(micros));
+    // A single seed always runs. Its budget limits only the work after it.
+    if has_several_seeds && let Some(budget) = execution.time_limit() {
+        search = search.budget(budget);
     }
     if let Some(file) = &execution.ledger {
         search = search.ledger(file);
@@ -66,7 +66,7 @@ pub(crate) fn search(
 
     let mut progress = Progress::new(printer, execution, out, err);
     let result = search.run_observed(&mut progress);
-    progress.clear_bar();
+    drop(progress);
 
     let (summary, errors) = result?;
     Ok((summary, files::all_written(errors.into_iter().map(Err))))

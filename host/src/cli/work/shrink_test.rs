@@ -3,11 +3,13 @@
 //! A *lab* is a student's Raft from a course. With `--faults` it runs under random faults, so those are shrunk instead.
 
 use crate::Error;
+use crate::cli::arguments::execution::Execution;
 use crate::cli::arguments::program_options::ShrinkFlags;
-use crate::cli::arguments::reports::ReportOptions;
+use crate::cli::deadline::Deadline;
 use crate::cli::interrupts;
-use crate::cli::output::{course, lanes, shrunk_test};
-use crate::test::{Excerpt, Runner};
+use crate::cli::output::{course, lanes, shrunk_run, shrunk_test};
+use crate::environment::Environment;
+use crate::test::{Excerpt, Runner, Shrinking, ShrinkingStatus};
 use raftbox_tools::files;
 use std::io::Write;
 use std::path::Path;
@@ -24,10 +26,12 @@ pub(crate) fn run(
     flags: &ShrinkFlags,
     runner: &Runner,
     failed_seed: Option<u64>,
-    threads: usize,
-    reports: &ReportOptions,
+    execution: &Execution,
+    deadline: &Deadline,
+    environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<Option<Runner>, Error> {
+    let reports = &execution.reports;
     let is_text = reports.is_text();
     let Some(seed) = failed_seed else {
         if is_text && let Some(file) = &flags.svg {
@@ -39,11 +43,27 @@ pub(crate) fn run(
         return Ok(None);
     }
 
-    if let Some(shrunk_faults) = runner.shrink_fault_steps(seed, threads, interrupts::stop_flag())? {
-        course::print_steps(seed, &shrunk_faults, is_text, out)?;
+    let wait = environment.show_progress(&format!("shrinking seed {seed}"));
+    let shrinking = &Shrinking {
+        threads: execution.threads(),
+        cancelled: deadline.stop_flag(),
+        progress: &|ShrinkingStatus { runs, failed_runs, items }| {
+            wait.set_status(&format!("{failed_runs} of {runs} runs still failed; {items} steps are left"));
+        },
+    };
+    let shrunk_faults = runner.shrink_fault_steps(seed, shrinking)?;
+    let shrunk = if shrunk_faults.is_none() { runner.shrink(seed, shrinking)? } else { None };
+    drop(wait);
+
+    let early_end = deadline.early_end();
+    if is_text && let Some(early_end) = early_end {
+        writeln!(out, "note: {}", shrunk_run::describe_early_end(early_end))?;
+    }
+    if let Some(shrunk_faults) = shrunk_faults {
+        course::print_steps(seed, &shrunk_faults, early_end.is_some(), is_text, out)?;
         return Ok(Some(shrunk_faults.runner));
     }
-    let Some(shrunk) = runner.shrink(seed, threads, interrupts::stop_flag())? else { return Ok(None) };
+    let Some(shrunk) = shrunk else { return Ok(None) };
 
     let language = runner.binary.language;
     let excerpt = if reports.verbose { None } else { Excerpt::of(&shrunk.story) };

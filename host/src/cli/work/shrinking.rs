@@ -5,9 +5,8 @@
 
 use super::explainer::Explainer;
 use crate::Error;
-use crate::cli::interrupts;
+use crate::cli::deadline::EarlyEnd;
 use crate::cli::output::shrunk_run::describe_size;
-use crate::cli::output::waiting::Waiting;
 use crate::cli::results::account::SeedAccount;
 use crate::cli::results::shrunk_run::{FailingWalk, ShrunkRun};
 use crate::cluster::{Built, with_engine};
@@ -33,7 +32,8 @@ pub(crate) fn shrink_walk(
 
 /// Shrinks a run, and keeps its violation of `property`, or its first one. `guest` is only for the printed command.
 ///
-/// Returns `None` if the run violates nothing, or a signal came before any result.
+/// Returns `None` if the run violates nothing, or a signal came before any result. The end of a budget always leaves a
+/// result.
 pub(crate) fn shrink(
     explainer: &mut Explainer<'_>,
     header: &Header,
@@ -52,24 +52,29 @@ pub(crate) fn shrink_and_save(
     save: &mut dyn FnMut(&Shrunk),
 ) -> Result<Option<ShrunkRun>, Error> {
     let Explainer { nodes, threads, environment, .. } = *explainer;
-    let stop = interrupts::stop_flag();
+    let deadline = &explainer.deadline;
 
-    let mut waiting = Waiting::new(environment, explainer.err);
+    // There is no result before the first trial.
+    let mut grace = Some(deadline.grace());
+    let wait = environment.show_progress("shrinking");
+    let mut failed_runs = 0;
     let on_progress = &mut |best: &Shrunk, is_better: bool| {
+        grace = None;
         if is_better {
+            failed_runs += 1;
             save(best);
         }
-        waiting.update(|| format!("shrinking: {} runs, {}", best.runs, describe_size(best)));
+        wait.set_status(&format!("{failed_runs} of {} runs still failed; {}", best.runs, describe_size(best)));
     };
-    let shrunk = nodes.shrink(header, property, environment, threads, on_progress, stop)?;
-    drop(waiting);
+    let shrunk = nodes.shrink(header, property, environment, threads, on_progress, deadline.stop_flag())?;
+    drop((wait, grace));
     let Some(shrunk) = shrunk else { return Ok(None) };
 
-    // The states after each step and the account need further runs, so an interrupt leaves them out.
-    let is_interrupted = interrupts::received().is_some();
+    // The states after each step and the account need further runs, so a signal leaves them out.
+    let early_end = deadline.early_end();
     let mut rows = Vec::new();
     let mut seed_account = None;
-    if !is_interrupted {
+    if early_end != Some(EarlyEnd::Signal) {
         let header = &shrunk_header(header, shrunk.plan.clone());
         if shrunk.is_row() {
             rows = with_engine!(nodes.engine()?, |engine| steps::follow(engine, header))?;
@@ -84,25 +89,29 @@ pub(crate) fn shrink_and_save(
         scenario_name: printable(&header.plan.scenario.name).into(),
         guest_flag: guest_flag.unwrap_or_default(),
         release: kept_releases::release_of_run(header).and_then(releases::version_if_outdated),
-        is_interrupted,
+        early_end,
         seed_account,
         rows,
     }))
 }
 
 /// Returns the account of a result, with the faults that it needs. `header` is that of the result.
-fn explain(explainer: &Explainer<'_>, header: &Header, shrunk: &Shrunk) -> Result<Option<SeedAccount>, Error> {
+fn explain(explainer: &mut Explainer<'_>, header: &Header, shrunk: &Shrunk) -> Result<Option<SeedAccount>, Error> {
     let nodes = explainer.nodes;
+    let _progress = explainer.environment.show_progress("explaining the shrunk run");
     let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.broken;
     let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
     let Some(breach) = breaches.find(|breach| breach.property == shrunk.property) else { return Ok(None) };
     // The first Ctrl-C only ends the shrinking, and its best result still gets an account.
     let account = nodes.account(header, breach, &failures, explainer.environment, &ENDS_SEEDS)?;
     let Some(mut account) = account else { return Ok(None) };
+    if explainer.early_end().is_some() {
+        return Ok(Some(SeedAccount::new(header, account)));
+    }
 
     // If the result has only large steps (`is_row`), they are just counted. Any other result runs again without each of
     // its faults, to find those that it needs.
-    let stop = interrupts::stop_flag();
+    let stop = explainer.deadline.stop_flag();
     let needed_faults = if shrunk.is_row() {
         Some(format!("{} of its {} steps; this is the shrunk run", shrunk.len(), shrunk.before))
     } else {

@@ -30,9 +30,9 @@ use raftbox_sim::simulation::{self, Record, Simulation};
 use raftbox_sim::world::turn::{LogLine, Turn};
 use raftbox_tools::hunt::tally::{ScriptResults, Tally};
 use raftbox_tools::run_file::{Body, RunFile};
+use raftbox_tools::search::Stopwatch;
 use std::io::{self, Write};
 use std::rc::Rc;
-use std::time::Instant;
 
 /// Returns a function that describes datagrams.
 ///
@@ -62,7 +62,7 @@ pub(crate) struct Watch<'a, 'h> {
     pub(crate) out: &'a mut dyn Write,
     /// Builds the story. Its `entries` wait there until they are printed.
     summary: Summary,
-    started: Instant,
+    stopwatch: Stopwatch,
     /// The number of events so far, if the user asked for them as JSON.
     json_event_count: Option<u64>,
     /// The remarks about steps. `None` in a replay, which performs no steps.
@@ -82,7 +82,6 @@ pub(crate) struct Watch<'a, 'h> {
 
 impl<'a, 'h> Watch<'a, 'h> {
     /// `guests` is `None` for programs.
-    #[allow(clippy::disallowed_methods, reason = "the command prints the speed of a run")]
     pub(crate) fn new(
         guests: Option<&Guests>,
         header: &'h Header,
@@ -105,7 +104,7 @@ impl<'a, 'h> Watch<'a, 'h> {
             environment,
             out,
             summary: Summary::keeping(&header.plan.scenario, kept),
-            started: Instant::now(),
+            stopwatch: Stopwatch::start(|| false),
             json_event_count: if output.lists_events() && output.format.is_json() { Some(0) } else { None },
             remarks: None,
             script: None,
@@ -325,7 +324,8 @@ impl<'a, 'h> Watch<'a, 'h> {
     /// Judges the run, prints the rest of its story, and returns its report.
     pub(crate) fn finish(mut self, FinishedRun { record, turns }: FinishedRun) -> Result<Report<'h>, Error> {
         let rulings = record.rulings();
-        let wall_us = u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX);
+        let spent = self.stopwatch.read();
+        let [wall_us, cpu_us] = [spent.real, spent.cpu].map(|time| u64::try_from(time.as_micros()).unwrap_or(u64::MAX));
         self.summary.finish();
         self.counts.conclude(&self.header.plan, &record.checkers, &rulings, self.script.as_ref());
 
@@ -347,6 +347,7 @@ impl<'a, 'h> Watch<'a, 'h> {
             record,
             turns,
             wall_us,
+            cpu_us,
             rulings,
             summary: self.summary,
             scope: self.counts.scope(),

@@ -18,8 +18,8 @@
 
 use super::sampler::{Entry, FIRST_RACE_SEED};
 use super::witness::{self, Witness};
-use super::{Limits, Measured, RunSeed, Sampler, Stop};
-use crate::hunt::judge_until;
+use super::{Limits, Measured, RunSeed, Sampler};
+use crate::hunt::judge;
 use crate::needed::Start;
 use crate::shrink::{minimize, without};
 use raftbox_check::{Breach, Caveat};
@@ -34,7 +34,6 @@ use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
 use std::iter;
 use std::rc::Rc;
-use std::sync::atomic::AtomicBool;
 
 /// The most moves of a run that are tried alone. The latest ones are the likeliest.
 const MOVES_MAX: usize = 4;
@@ -106,12 +105,12 @@ fn with_sampler<E: Engine<Turn> + 'static, T>(
 /// Finds and measures the best situation for the violation of a run.
 ///
 /// # Errors
-/// After an interrupt, or if an engine failed.
+/// If an engine failed.
 pub fn find_situation<E: Engine<Turn> + 'static>(
     create_engine: Start<'_, E>,
     (header, breach): (&Header, &Breach),
     limits: Limits<'_>,
-) -> Result<Found, Stop> {
+) -> Result<Found, Abort> {
     let Plan { scenario, seed, .. } = &header.plan;
     let mut situation = Situation::of_seed(scenario, *seed);
     if breach.caveats.contains(&Caveat::PosixNames) {
@@ -138,13 +137,14 @@ fn leaves_time_for_moves(situation: &Situation, failures: &[(u64, Witness)]) -> 
     !has_moves_in_window || failures.iter().any(|(_, witness)| witness.has_completed_move)
 }
 
-/// Makes a kind of fault optional if some seed has failed without it. That changes no run.
+/// Makes a kind of fault optional if some seed has failed without it, or none has failed. That changes no run.
 ///
 /// The regression test passes only if some seed has all required kinds. With many kinds, hardly any seed would, so the
 /// test could not pass after the bug is fixed.
 fn demand_only_needed_kinds(measured: &mut Measured<Candidate>) {
     let Measured { candidate: Candidate { situation, .. }, witnesses, .. } = measured;
-    let is_needed = |kind: &String| witnesses.iter().all(|witness| witness.faults.contains(kind));
+    let is_needed =
+        |kind: &String| !witnesses.is_empty() && witnesses.iter().all(|witness| witness.faults.contains(kind));
     let (needed, optional) = situation.faults.drain(..).partition(is_needed);
     situation.faults = needed;
     situation.optional_faults = optional;
@@ -153,27 +153,23 @@ fn demand_only_needed_kinds(measured: &mut Measured<Candidate>) {
 /// Measures how often a shrunk walk fails. Its situation has the steps that the `reference`, a correct node, performs.
 ///
 /// # Errors
-/// After an interrupt, or if an engine failed.
+/// If an engine failed.
 pub fn measure_row<E: Engine<Turn> + 'static>(
     create_engine: Start<'_, E>,
     reference: Rc<E>,
     (header, breach): (&Header, &Breach),
     limits: Limits<'_>,
-) -> Result<Measured<Candidate>, Stop> {
+) -> Result<Measured<Candidate>, Abort> {
     let Plan { scenario, seed, .. } = &header.plan;
-    let steps = steps_performed_by(reference, header, limits.interrupted)?;
+    let steps = steps_performed_by(reference, header)?;
     let situation = Situation { steps, ..Situation::of_seed(scenario, *seed) };
     let candidate = Candidate::new(scenario, situation);
     with_sampler(create_engine, (header, breach), limits, |sampler| sampler.measure(candidate))
 }
 
 /// Returns the numbers of the steps that have an effect in a run.
-fn steps_performed_by<E: Engine<Turn>>(
-    engine: Rc<E>,
-    header: &Header,
-    interrupted: &AtomicBool,
-) -> Result<Vec<u32>, Abort> {
-    let scope = judge_until(engine, header, interrupted)?.map(|outcome| outcome.tally.scope()).unwrap_or_default();
+fn steps_performed_by<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Vec<u32>, Abort> {
+    let scope = judge(engine, header)?.tally.scope();
     let numbers = (1..).take(header.plan.scenario.step.len());
     Ok(numbers.filter(|number| scope.has_step_happened(*number)).collect())
 }
@@ -224,7 +220,7 @@ impl Keeper<'_, '_, '_, '_> {
     }
 
     /// Returns the best candidate for a failing seed.
-    fn choose(&mut self, original: &Candidate, seed: u64) -> Result<Option<Entry<Candidate>>, Stop> {
+    fn choose(&mut self, original: &Candidate, seed: u64) -> Result<Option<Entry<Candidate>>, Abort> {
         let Some((_, witness)) = self.sampler.first_failure(iter::once((original.clone(), seed)))? else {
             return Ok(None);
         };
@@ -234,26 +230,32 @@ impl Keeper<'_, '_, '_, '_> {
         if let Some(all_moves) = &all_moves {
             let moves = self.suspect_moves(all_moves, &witness)?;
             best_move = self.sampler.race(self.single_moves(all_moves, moves), ROUNDS_OF_MOVES)?;
-            if best_move.as_ref().is_some_and(Entry::has_won) {
+            if best_move.as_ref().is_some_and(|entry| entry.has_won() || !self.sampler.has_time_left(0)) {
                 return Ok(best_move);
             }
         }
 
         let whole_mix = self.candidate(limit_to_witness(&witness, original.situation.clone()));
         let reduced = self.reduce(original, seed, witness)?;
-        let best_move = best_move.map(|entry| entry.candidate);
-        let candidates = best_move.into_iter().chain(self.densities(&reduced)).chain(all_moves).chain([whole_mix]);
-        let Some(winner) = self.race_distinct(candidates)? else { return Ok(None) };
+        let single_move = best_move.iter().map(|entry| entry.candidate.clone());
+        let candidates = single_move.chain(self.densities(&reduced)).chain(all_moves).chain([whole_mix]);
+        let Some(winner) = self.race_distinct(candidates)? else {
+            // After an interrupt, a move that has failed is the best guess, and else the rest of the failing seed.
+            let guess = best_move.unwrap_or_else(|| Entry::new(self.candidate(reduced)));
+            return Ok(self.sampler.may_guess().then_some(guess));
+        };
 
         let fails_mostly = 2 * winner.failures.len() as u64 > winner.runs;
         if fails_mostly || !self.sampler.has_runs_left(QUARTERS_TO_REFINE) {
             return Ok(Some(winner));
         }
-        Ok(self.refine(&winner)?.or(Some(winner)))
+        // The leader of an interrupted race has shown less than the winner.
+        let refined = self.refine(&winner)?.filter(|_| !self.sampler.is_interrupted());
+        Ok(refined.or(Some(winner)))
     }
 
     /// Races a winner against the smaller candidates that its own failures suggest.
-    fn refine(&mut self, winner: &Entry<Candidate>) -> Result<Option<Entry<Candidate>>, Stop> {
+    fn refine(&mut self, winner: &Entry<Candidate>) -> Result<Option<Entry<Candidate>>, Abort> {
         let Entry { candidate, failures, .. } = winner;
         if candidate.situation.faults.is_empty() && candidate.situation.main_moves().len() > 1 {
             // Each failure names its latest move first.
@@ -294,7 +296,7 @@ impl Keeper<'_, '_, '_, '_> {
     }
 
     /// Returns the moves before a failure. If it had none, a few seeds look for a failure with moves.
-    fn suspect_moves(&mut self, all_moves: &Candidate, witness: &Witness) -> Result<Vec<String>, Stop> {
+    fn suspect_moves(&mut self, all_moves: &Candidate, witness: &Witness) -> Result<Vec<String>, Abort> {
         if witness.moves.iter().any(|name| name != EACH_LEADS.name) {
             return Ok(witness.moves.clone());
         }
@@ -321,7 +323,7 @@ impl Keeper<'_, '_, '_, '_> {
     }
 
     /// Removes the ingredients without which a seed still fails, and returns the situation that remains.
-    fn reduce(&mut self, start: &Candidate, seed: u64, mut witness: Witness) -> Result<Situation, Stop> {
+    fn reduce(&mut self, start: &Candidate, seed: u64, mut witness: Witness) -> Result<Situation, Abort> {
         let all = start.ingredients(seed);
         let mut remaining = all.clone();
         minimize(&mut remaining, |remaining, chunks| {
@@ -331,7 +333,7 @@ impl Keeper<'_, '_, '_, '_> {
             let runs = chunks.iter().map(|chunk| (start.with_only(&without(remaining, chunk), &all), seed));
             let Some((index, new_witness)) = self.sampler.first_failure(runs)? else { return Ok(None) };
             witness = new_witness;
-            Ok::<_, Stop>(Some(index))
+            Ok::<_, Abort>(Some(index))
         })?;
 
         Ok(limit_to_witness(&witness, start.with_only(&remaining, &all).situation))
@@ -344,7 +346,10 @@ impl Keeper<'_, '_, '_, '_> {
     }
 
     /// Races some candidates, each only once. Of those with equal results, the first one wins.
-    fn race_distinct(&mut self, candidates: impl Iterator<Item = Candidate>) -> Result<Option<Entry<Candidate>>, Stop> {
+    fn race_distinct(
+        &mut self,
+        candidates: impl Iterator<Item = Candidate>,
+    ) -> Result<Option<Entry<Candidate>>, Abort> {
         let mut distinct: Vec<Candidate> = Vec::new();
         for candidate in candidates {
             if distinct.iter().all(|other| other.situation != candidate.situation) {
@@ -363,7 +368,7 @@ impl Keeper<'_, '_, '_, '_> {
         let latest_violation = winner.failures.iter().map(|(_, witness)| witness.at).max().unwrap_or(0);
         let end = Span((begin + 2 * latest_violation.saturating_sub(begin)).next_multiple_of(WINDOW_UNIT));
 
-        let has_always_failed = winner.failures.len() as u64 == winner.runs;
+        let has_always_failed = winner.has_won() && winner.failures.len() as u64 == winner.runs;
         let depends_on_times = !self.scenario.step.is_empty() || self.scenario.faults.once.is_some();
         let leaves_time = leaves_time_for_moves(&situation, &winner.failures);
         if has_always_failed && leaves_time && !depends_on_times && end.0 > begin && end < self.scenario.duration {
@@ -405,6 +410,7 @@ mod tests {
             other_failures: 0,
             witnesses: witnesses.into(),
             total_runs: 0,
+            is_cut_short: false,
         };
 
         demand_only_needed_kinds(&mut measured);

@@ -7,6 +7,8 @@
 const RUNS_PER_MISS: u128 = 100;
 /// The fewest failures that show a rate. Fewer could be luck.
 const FAILURES_MIN: u64 = 3;
+/// The number of seeds of a file whose rate is unknown: that of a default search of servers.
+pub(super) const UNMEASURED_SEEDS: u64 = 20;
 /// The fixed-point number that stands for a chance of 1.
 const CERTAIN: u128 = 1 << 64;
 
@@ -42,6 +44,16 @@ impl Rate {
         // The file must include a seed that is known to fail, so that it certainly fails until the bug is fixed.
         Some(seeds.max(first_failing_seed + 1))
     }
+
+    /// Returns the number of seeds for a file whose measurement has ended too early for [`Self::seeds_needed`]. Returns
+    /// `None` if all those seeds have run, and none has failed.
+    #[must_use]
+    pub fn seeds_if_unmeasured(&self) -> Option<u64> {
+        match self.first_failing_seed {
+            Some(seed) => Some(UNMEASURED_SEEDS.max(seed + 1)),
+            None => (self.runs < UNMEASURED_SEEDS).then_some(UNMEASURED_SEEDS),
+        }
+    }
 }
 
 #[cfg(test)]
@@ -57,6 +69,15 @@ mod tests {
     fn a_rarer_failure_needs_more_seeds_and_two_failures_show_nothing() {
         assert_eq!([seeds(6, 6), seeds(6, 12), seeds(6, 300), seeds(2, 2)], [Some(3), Some(10), Some(278), None]);
         assert_eq!(Rate { failures: 6, runs: 16, first_failing_seed: Some(30) }.seeds_needed(), Some(31));
+    }
+
+    #[test]
+    fn an_unmeasured_file_has_the_failing_seed_and_is_never_known_to_pass() {
+        let seeds = |runs, first_failing_seed: Option<u64>| {
+            Rate { failures: first_failing_seed.is_some().into(), runs, first_failing_seed }.seeds_if_unmeasured()
+        };
+        assert_eq!([seeds(0, None), seeds(19, None), seeds(20, None)], [Some(20), Some(20), None]);
+        assert_eq!([seeds(5, Some(3)), seeds(50, Some(40))], [Some(20), Some(41)]);
     }
 
     #[test]

@@ -13,8 +13,11 @@
 //!
 //! The winner was also lucky, so a measurement on other seeds gives its real rate. The results arrive in order, so the
 //! number of threads changes no choice.
+//!
+//! With a budget of time, the choice should end after half of it. After an interrupt no further run starts, and each
+//! step returns its best result so far.
 
-use super::Rate;
+use super::rate::{Rate, UNMEASURED_SEEDS};
 use super::witness::Witness;
 use crate::trials::{Runner, Trials, on_threads};
 use raftbox_sim::engine::Abort;
@@ -32,6 +35,8 @@ const DECISIVE_LEAD: u64 = 2;
 const PASSES_WITHOUT_SITUATION_MAX: u64 = 3;
 /// A measurement ends after this many failures.
 const MEASURED_FAILURES: u64 = 6;
+/// The share of a budget for the choice of a candidate, in percent. The measurement gets the rest.
+const PERCENT_TO_CHOOSE: u64 = 50;
 
 /// The limits of the work, and the way to follow it.
 pub struct Limits<'a> {
@@ -39,10 +44,25 @@ pub struct Limits<'a> {
     pub threads: usize,
     /// The most runs to choose a candidate. Its measurement can take as many again.
     pub runs: u64,
-    /// Gets the number of runs so far.
-    pub progress: &'a mut dyn FnMut(u64),
-    /// Ends the work without a result.
+    /// Returns the used share of a budget of time, in percent. Without a budget, that is 0.
+    pub percent_of_budget: &'a dyn Fn() -> u64,
+    /// Gets the status after each run.
+    pub progress: &'a mut dyn FnMut(Status),
+    /// Ends the work with the best result so far. The caller also sets it at the end of the budget.
     pub interrupted: &'a AtomicBool,
+}
+
+/// The state of the work.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Status {
+    /// The number of all runs.
+    pub total_runs: u64,
+    /// Whether the measurement has begun.
+    pub is_measuring: bool,
+    /// The number of seeds of the measurement, or else of the leader of the latest race.
+    pub runs: u64,
+    /// The number of those that have failed like the original run.
+    pub failures: u64,
 }
 
 /// The end of one run.
@@ -70,21 +90,6 @@ pub struct Sample {
     pub result: SampleResult,
 }
 
-/// The reason why the work has ended without a result.
-#[derive(Debug)]
-pub enum Stop {
-    /// The user has interrupted it.
-    Interrupted,
-    /// An engine has failed.
-    Aborted(Abort),
-}
-
-impl From<Abort> for Stop {
-    fn from(abort: Abort) -> Self {
-        Self::Aborted(abort)
-    }
-}
-
 /// A candidate after its measurement.
 #[derive(Clone, Debug)]
 pub struct Measured<C> {
@@ -98,6 +103,8 @@ pub struct Measured<C> {
     pub witnesses: Vec<Witness>,
     /// The number of all runs, also those that chose the candidate.
     pub total_runs: u64,
+    /// Whether an interrupt has ended the measurement early, or has prevented it.
+    pub is_cut_short: bool,
 }
 
 /// A candidate with its results in a race.
@@ -112,7 +119,7 @@ pub(super) struct Entry<C> {
 }
 
 impl<C> Entry<C> {
-    fn new(candidate: C) -> Self {
+    pub(super) fn new(candidate: C) -> Self {
         Self {
             candidate,
             failures: Vec::new(),
@@ -158,7 +165,7 @@ pub type RunSeed<'a, C> = Box<dyn FnMut(&C, u64) -> Result<Sample, Abort> + 'a>;
 pub struct Sampler<'a, 'b, 'c, C> {
     trials: &'a mut Trials<'b, (C, u64), Result<Sample, Abort>>,
     limits: Limits<'c>,
-    total_runs: u64,
+    status: Status,
 }
 
 impl<'b, 'c, C: Clone + Send + 'b> Sampler<'_, 'b, 'c, C> {
@@ -172,43 +179,62 @@ impl<'b, 'c, C: Clone + Send + 'b> Sampler<'_, 'b, 'c, C> {
             let mut run_seed = start();
             Box::new(move |(candidate, seed), _| run_seed(&candidate, seed))
         };
-        on_threads(limits.threads, &start_thread, |trials| work(&mut Sampler { trials, limits, total_runs: 0 }))
+        on_threads(limits.threads, &start_thread, |trials| {
+            work(&mut Sampler { trials, limits, status: Status::default() })
+        })
     }
 
-    /// Whether more runs are allowed, if `reserved_quarters` quarters of `limits.runs` must remain for later.
+    /// Whether the choice may go on, if `reserved_quarters` quarters of its runs and its time must remain for later.
     pub(super) fn has_runs_left(&self, reserved_quarters: u64) -> bool {
-        self.total_runs * 4 < self.limits.runs.saturating_mul(4 - reserved_quarters)
+        self.status.total_runs * 4 < self.limits.runs.saturating_mul(4 - reserved_quarters)
+            && self.has_time_left(reserved_quarters)
     }
 
-    /// Passes the sample of each run to `take`, until that breaks.
+    /// Like [`Self::has_runs_left`], but only for the time.
+    pub(super) fn has_time_left(&self, reserved_quarters: u64) -> bool {
+        (self.limits.percent_of_budget)() * 4 < PERCENT_TO_CHOOSE * (4 - reserved_quarters) && !self.is_interrupted()
+    }
+
+    pub(super) fn is_interrupted(&self) -> bool {
+        self.limits.interrupted.load(Ordering::Relaxed)
+    }
+
+    /// Whether an interrupt has ended a race without failures so early that the original failure is still a good guess.
+    pub(super) fn may_guess(&self) -> bool {
+        self.is_interrupted() && self.status.runs < UNMEASURED_SEEDS
+    }
+
+    /// Passes the sample of each run to `take`, until that breaks or an interrupt comes. `take` updates the status.
     fn run<B>(
         &mut self,
         runs: impl Iterator<Item = (C, u64)>,
-        mut take: impl FnMut(Sample) -> ControlFlow<B>,
-    ) -> Result<Option<B>, Stop> {
-        let Self { trials, limits, total_runs } = self;
-        let end = trials.run(runs, |result| {
+        mut take: impl FnMut(Sample, &mut Status) -> ControlFlow<B>,
+    ) -> Result<Option<B>, Abort> {
+        let Self { trials, limits, status } = self;
+        let interrupted = limits.interrupted;
+        let end = trials.run(runs.take_while(|_| !interrupted.load(Ordering::Relaxed)), |result| {
             // An interrupt can abort a program in the middle of a call. That abort is no error.
-            if limits.interrupted.load(Ordering::Relaxed) {
-                return ControlFlow::Break(Err(Stop::Interrupted));
+            if interrupted.load(Ordering::Relaxed) {
+                return ControlFlow::Break(Ok(None));
             }
-            *total_runs += 1;
-            (limits.progress)(*total_runs);
-            match result {
-                Ok(sample) => take(sample).map_break(Ok),
-                Err(abort) => ControlFlow::Break(Err(abort.into())),
-            }
+            status.total_runs += 1;
+            let decision = match result {
+                Ok(sample) => take(sample, status).map_break(|value| Ok(Some(value))),
+                Err(abort) => ControlFlow::Break(Err(abort)),
+            };
+            (limits.progress)(*status);
+            decision
         });
-        end.transpose()
+        end.unwrap_or(Ok(None))
     }
 
     /// Returns the index of the first run that fails, with its witness.
     ///
     /// # Errors
-    /// After an interrupt, or if an engine failed.
-    pub fn first_failure(&mut self, runs: impl Iterator<Item = (C, u64)>) -> Result<Option<(usize, Witness)>, Stop> {
+    /// If an engine failed.
+    pub fn first_failure(&mut self, runs: impl Iterator<Item = (C, u64)>) -> Result<Option<(usize, Witness)>, Abort> {
         let mut index = 0;
-        self.run(runs, |sample| {
+        self.run(runs, |sample, _| {
             if let SampleResult::Fails(witness) = sample.result {
                 return ControlFlow::Break((index, witness));
             }
@@ -219,23 +245,29 @@ impl<'b, 'c, C: Clone + Send + 'b> Sampler<'_, 'b, 'c, C> {
 
     /// Runs all candidates on the same seeds, for at most `rounds_max` rounds. Returns the one with the most failures.
     /// In a tie the first one wins, so list the simplest ones first. Returns `None` if none has failed.
-    pub(super) fn race(&mut self, candidates: Vec<C>, rounds_max: u64) -> Result<Option<Entry<C>>, Stop> {
+    pub(super) fn race(&mut self, candidates: Vec<C>, rounds_max: u64) -> Result<Option<Entry<C>>, Abort> {
         let mut entries = Vec::from_iter(candidates.into_iter().map(Entry::new));
         for round in 0..rounds_max {
             let runs = Vec::from_iter(entries.iter().map(|entry| (entry.candidate.clone(), FIRST_RACE_SEED + round)));
-            let mut samples = Vec::new();
-            self.run(runs.into_iter(), |sample| {
-                samples.push(sample);
+            let mut index = 0;
+            self.run(runs.into_iter(), |sample, status| {
+                entries[index].add(sample);
+                index += 1;
+                if let Some(leader) = entries.iter().min_by_key(|entry| Reverse(entry.failure_count())) {
+                    status.runs = leader.runs;
+                    status.failures = leader.failure_count();
+                }
                 ControlFlow::<()>::Continue(())
             })?;
-            for (entry, sample) in entries.iter_mut().zip(samples) {
-                entry.add(sample);
-            }
 
             entries.retain(Entry::can_pass);
             let most_failures = entries.iter().map(Entry::failure_count).max().unwrap_or(0);
             entries.retain(|entry| entry.failure_count() + DECISIVE_LEAD > most_failures);
-            if entries.is_empty() || entries.iter().any(Entry::has_won) || !self.has_runs_left(0) {
+
+            // Before the first failure there is nothing to measure, so the race may take the measurement's time too.
+            let is_time_to_measure = most_failures > 0 && !self.has_time_left(0);
+            let must_stop = self.status.total_runs >= self.limits.runs || self.is_interrupted();
+            if entries.is_empty() || entries.iter().any(Entry::has_won) || is_time_to_measure || must_stop {
                 break;
             }
         }
@@ -244,24 +276,27 @@ impl<'b, 'c, C: Clone + Send + 'b> Sampler<'_, 'b, 'c, C> {
         Ok(entries.into_iter().min_by_key(|entry| Reverse(entry.failure_count())))
     }
 
-    /// Returns the candidate that fails most often, or `None` if none has failed.
+    /// Returns the candidate that fails most often, or `None` if none has failed. After an early interrupt, it returns
+    /// the first one instead, which should be like the original failure.
     ///
     /// # Errors
-    /// After an interrupt, or if an engine failed.
-    pub fn choose(&mut self, candidates: Vec<C>) -> Result<Option<C>, Stop> {
-        Ok(self.race(candidates, u64::MAX)?.map(|winner| winner.candidate))
+    /// If an engine failed.
+    pub fn choose(&mut self, candidates: Vec<C>) -> Result<Option<C>, Abort> {
+        let first = candidates.first().cloned();
+        let winner = self.race(candidates, u64::MAX)?;
+        Ok(winner.map(|winner| winner.candidate).or(first.filter(|_| self.may_guess())))
     }
 
     /// Runs a candidate on fresh seeds, until it has failed often enough for a rate.
     ///
     /// # Errors
-    /// After an interrupt, or if an engine failed.
-    pub fn measure(&mut self, candidate: C) -> Result<Measured<C>, Stop> {
+    /// If an engine failed.
+    pub fn measure(&mut self, candidate: C) -> Result<Measured<C>, Abort> {
         let mut rate = Rate::default();
         let mut other_failures = 0;
         let mut witnesses = Vec::new();
         let runs = (0..self.limits.runs).map(|seed| (candidate.clone(), seed));
-        self.run(runs, |sample| {
+        self.run(runs, |sample, status| {
             rate.runs += 1;
             match sample.result {
                 SampleResult::Fails(witness) => {
@@ -272,19 +307,25 @@ impl<'b, 'c, C: Clone + Send + 'b> Sampler<'_, 'b, 'c, C> {
                 SampleResult::FailsOtherwise | SampleResult::Undecided => other_failures += 1,
                 SampleResult::Passes { .. } => {}
             }
+            *status = Status { is_measuring: true, runs: rate.runs, failures: rate.failures, ..*status };
             if rate.failures == MEASURED_FAILURES { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
-        Ok(Measured { candidate, rate, other_failures, witnesses, total_runs: self.total_runs })
+
+        let is_cut_short = rate.failures < MEASURED_FAILURES && rate.runs < self.limits.runs;
+        Ok(Measured { candidate, rate, other_failures, witnesses, total_runs: self.status.total_runs, is_cut_short })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::cell::Cell;
 
     /// Races candidates. Each is a number `n`, and fails in every `n`-th seed. Two of them cannot win: 1 is undecided
     /// in odd seeds, and 5 never reaches its situation.
-    fn winner(threads: usize, candidates: &[u64]) -> Option<(u64, Rate)> {
+    ///
+    /// The budget has room for `affordable_runs`.
+    fn measured_winner(threads: usize, candidates: &[u64], affordable_runs: u64) -> Option<Measured<u64>> {
         let start = || -> RunSeed<'_, u64> {
             Box::new(|period, seed| {
                 let result = match (period, seed % period) {
@@ -295,11 +336,40 @@ mod tests {
                 Ok(Sample { seed, result })
             })
         };
-        let limits = Limits { threads, runs: 100, progress: &mut |_| (), interrupted: &AtomicBool::new(false) };
+        let percent = Cell::new(0);
+        let interrupted = &AtomicBool::new(false);
+        let progress = &mut |status: Status| {
+            percent.set(100 * status.total_runs / affordable_runs);
+            interrupted.store(status.total_runs == affordable_runs, Ordering::Relaxed);
+        };
+        let limits = Limits { threads, runs: 100, percent_of_budget: &|| percent.get(), progress, interrupted };
         Sampler::with(limits, &start, |sampler| {
             let best = sampler.choose(candidates.to_vec()).unwrap()?;
-            Some((best, sampler.measure(best).unwrap().rate))
+            Some(sampler.measure(best).unwrap())
         })
+    }
+
+    fn winner(threads: usize, candidates: &[u64]) -> Option<(u64, Rate)> {
+        let measured = measured_winner(threads, candidates, u64::MAX)?;
+        assert!(!measured.is_cut_short);
+        Some((measured.candidate, measured.rate))
+    }
+
+    #[test]
+    fn a_short_budget_leaves_time_to_measure_the_leader() {
+        // 7 fails in round 4, so the race ends after round 5, at half of the budget. Seeds 0 to 9 then measure it.
+        let rate = Rate { failures: 2, runs: 10, first_failing_seed: Some(0) };
+        for threads in [1, 3] {
+            let measured = measured_winner(threads, &[1_000, 7], 20).unwrap();
+            assert_eq!((measured.candidate, measured.rate, measured.is_cut_short), (7, rate, true));
+        }
+    }
+
+    #[test]
+    fn without_any_failure_only_an_early_interrupt_leaves_a_guess() {
+        let guess = measured_winner(1, &[1_000, 7], 3).unwrap();
+        assert_eq!((guess.candidate, guess.rate, guess.is_cut_short), (1_000, Rate::default(), true));
+        assert!(measured_winner(1, &[1_000], 30).is_none());
     }
 
     #[test]

@@ -14,6 +14,7 @@
 
 use super::ledger_writer::LedgerWriter;
 use super::observer::{Observer, report_failures};
+use super::stopwatch::Stopwatch;
 use super::subject::{Forecast, Inputs, Probes};
 use super::summary::{Stop, Summary};
 use crate::error::Error;
@@ -24,7 +25,7 @@ use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The time without an outcome after which the collector asks the observer, and checks the budget.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -46,9 +47,9 @@ pub(super) struct Collector<'a, I: Iterator<Item = u64>> {
     pub(super) observer: &'a mut dyn Observer,
     /// Once this is true, the threads start no more seeds.
     pub(super) stop: &'a AtomicBool,
-    /// The real time after which no seed starts.
+    /// The time of the stopwatch after which no seed starts.
     pub(super) budget: Option<Duration>,
-    pub(super) started_at: Instant,
+    pub(super) stopwatch: Stopwatch,
     pub(super) thread_count: u64,
     pub(super) forecast: Option<&'a Forecast<'a>>,
 }
@@ -76,7 +77,8 @@ impl<I: Iterator<Item = u64>> Collector<'_, I> {
     /// Stops the search if there is a reason. The summary keeps the first reason.
     fn stop_if_needed(&mut self, has_error: bool, has_waited: bool) {
         let summary = &mut self.summary;
-        summary.wall = self.started_at.elapsed();
+        summary.wall = self.stopwatch.wall_time();
+        summary.spent = self.stopwatch.read();
         let requested_stop = self.observer.poll(summary, has_waited);
 
         let reason = if has_error {
@@ -85,7 +87,7 @@ impl<I: Iterator<Item = u64>> Collector<'_, I> {
             requested_stop
         } else if summary.about.fails_fast && summary.first_with_violation().is_some() {
             Some(Stop::FailFast)
-        } else if self.budget.is_some_and(|budget| summary.wall > budget) {
+        } else if self.budget.is_some_and(|budget| summary.spent.real >= budget) {
             Some(Stop::Budget)
         } else {
             None
@@ -108,7 +110,7 @@ impl<I: Iterator<Item = u64>> Collector<'_, I> {
         let mut remaining_seeds = self.summary.wanted.saturating_sub(started_seeds);
         if let Some(budget) = self.budget {
             // Assume that the pace stays: after 30 seeds in 10 s, a budget of 60 s allows 150 more.
-            let elapsed = self.started_at.elapsed();
+            let elapsed = self.summary.spent.real;
             let time_left = budget.saturating_sub(elapsed);
             let affordable = u128::from(started_seeds) * time_left.as_micros() / elapsed.as_micros().max(1);
             remaining_seeds = remaining_seeds.min(u64::try_from(affordable).unwrap_or(u64::MAX));
@@ -144,7 +146,8 @@ impl<I: Iterator<Item = u64>> Collector<'_, I> {
             report_failures(self.observer, &mut self.summary, seed, &failures);
         }
 
-        self.summary.wall = self.started_at.elapsed();
+        self.summary.wall = self.stopwatch.wall_time();
+        self.summary.spent = self.stopwatch.read();
         // A stop that came too late to prevent any seed leaves the search complete.
         if self.summary.seeds >= self.summary.wanted {
             self.summary.stopped = None;

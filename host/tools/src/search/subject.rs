@@ -25,6 +25,9 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+/// The number of seeds of a search that only its budget ends. No machine can run them all, and JSON can hold each.
+pub const OPEN_SEED_COUNT: u64 = 1_000_000_000_000;
+
 /// Runs the seeds of one thread. It returns `None` for a seed that the user has ended.
 pub type Worker<'a> = Box<dyn FnMut(u64) -> Result<Option<Outcome>, Abort> + 'a>;
 
@@ -76,6 +79,8 @@ pub struct Searchable<'a> {
     /// Receives the number of seeds that have started, and the number that will probably follow. The engine of programs
     /// uses them to choose its WebAssembly compiler.
     pub forecast: Option<Forecast<'a>>,
+    /// Returns whether its runs wait for a compiler. That time does not count against a budget.
+    pub is_compiling: fn() -> bool,
     /// Describes the run of a seed.
     pub describe_run: Box<dyn Fn(u64) -> Result<String, Abort> + 'a>,
 }
@@ -195,6 +200,12 @@ impl About {
         }
         let has_same_checks = earlier.variant == self.variant && earlier.folder == self.folder;
         has_same_checks || SearchQuirks::from_stored(earlier).lacks_variant
+    }
+
+    /// Whether it has so many seeds that only its budget ends it.
+    #[must_use]
+    pub fn is_open_ended(&self) -> bool {
+        self.seeds.end.saturating_sub(self.seeds.start) == OPEN_SEED_COUNT
     }
 
     /// Whether a seed belongs to this shard. Of the seeds `10..20`, shard 2 of 4 has 11, 15 and 19.

@@ -9,6 +9,7 @@
 //! A search without failures is not always a pass. Its *scope* counts the faults and checks that the user has asked
 //! for. An item that never happened is a *gap*, and some gaps turn the pass into [`Conclusion::NoResult`].
 
+use super::stopwatch::TimeSpent;
 use super::subject::About;
 use super::variables::{self, SEED};
 use crate::hunt::Outcome;
@@ -95,6 +96,8 @@ pub struct Summary {
     pub mended: BTreeSet<u64>,
     /// The real time since the start of the search.
     pub wall: Duration,
+    /// The real time and the CPU time since then, without builds.
+    pub spent: TimeSpent,
     /// The reason why the search stopped early, if it did.
     pub stopped: Option<Stop>,
     /// The counts of the seeds that a ledger has as passed, and that did not run again.

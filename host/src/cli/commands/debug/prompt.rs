@@ -8,6 +8,7 @@ use crate::Error;
 use crate::cli::arguments::debug::prompt::{Line, Movement};
 use crate::cli::output::debug::Printer;
 use crate::debug::convert;
+use crate::progress::Wait;
 use clap::Parser as _;
 use raftbox_debug::{Direction, Focus, Moment, Motion};
 use raftbox_tools::error::wrong;
@@ -37,9 +38,11 @@ pub(crate) fn run(
         out.flush()?;
         write!(err, "({}) ", prompt.answerer.current)?;
         let mut line = Vec::new();
+        let waiting_for_user = Wait::without_lines();
         if input.read_until(b'\n', &mut line).map_err(|error| wrong(format!("cannot read the input: {error}")))? == 0 {
             return Ok(writeln!(err)?);
         }
+        drop(waiting_for_user);
         if !line.trim_ascii().is_empty() {
             last_line = line;
         }

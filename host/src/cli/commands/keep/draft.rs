@@ -3,24 +3,28 @@
 //! A search tries many candidates, and measures how often the best one fails. The result is a [`Draft`].
 
 use crate::Error;
+use crate::cli::arguments::execution::real_time;
 use crate::cli::arguments::keep::Args;
-use crate::cli::interrupts;
-use crate::cli::output::waiting::Waiting;
+use crate::cli::deadline::Deadline;
+use crate::cli::output::keep::describe_status;
 use crate::cli::results::last_failure::LastFailure;
 use crate::environment::Environment;
 use crate::kept::FOLDER;
 use crate::paths::shortest_form;
 use raftbox_scenario::kept::Kept;
 use raftbox_tools::files;
-use raftbox_tools::keep::{Limits, Measured, Stop};
-use std::io::Write;
+use raftbox_tools::keep::{Limits, Measured, Status};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 /// The default of `--runs` for servers, whose seeds take seconds.
 pub(crate) const RUNS_OF_SERVERS: u64 = 300;
 
 /// The default of `--runs` for tests, and for Raft nodes written for raftbox.
 pub(crate) const RUNS_OF_OTHERS: u64 = 3_000;
+
+/// The default of `--runs` if `--budget` limits the search instead.
+const RUNS_WITH_BUDGET: u64 = u64::MAX;
 
 /// A failure that is being kept.
 pub(crate) struct Keeping<'a> {
@@ -40,26 +44,6 @@ pub(crate) struct Draft {
     pub(crate) description: String,
     /// How often it has failed.
     pub(crate) measured: Measured<()>,
-}
-
-/// The end of the search for a file.
-pub(crate) enum Ending {
-    Drafted(Box<Draft>),
-    /// No other seed has failed in the same way.
-    NeverAgain,
-    Interrupted,
-}
-
-impl Ending {
-    /// Takes the result of a search, which is `None` if nothing has failed.
-    pub(crate) fn of(result: Result<Option<Draft>, Stop>) -> Result<Self, Error> {
-        match result {
-            Ok(Some(draft)) => Ok(Self::Drafted(Box::new(draft))),
-            Ok(None) => Ok(Self::NeverAgain),
-            Err(Stop::Interrupted) => Ok(Self::Interrupted),
-            Err(Stop::Aborted(abort)) => Err(abort.into()),
-        }
-    }
 }
 
 impl Keeping<'_> {
@@ -86,41 +70,38 @@ impl Keeping<'_> {
         Ok(path)
     }
 
-    /// Calls `search` with the limits of the flags, and shows its progress.
-    pub(crate) fn with_limits<T>(
-        &self,
-        default_runs: u64,
-        err: &mut dyn Write,
-        search: impl FnOnce(Limits<'_>) -> T,
-    ) -> T {
-        let mut waiting = Waiting::new(self.environment, err);
-        let runs_max = self.args.runs.unwrap_or(default_runs);
+    /// Returns the value of `--budget`. Without that flag, the time never ends.
+    pub(crate) fn budget(&self) -> Duration {
+        self.args.budget.map_or(Duration::MAX, real_time)
+    }
+
+    /// Returns the most runs to choose a file. `default` applies if no flag limits the search.
+    pub(crate) fn runs_max(&self, default: u64) -> u64 {
+        self.args.runs.unwrap_or(if self.args.budget.is_some() { RUNS_WITH_BUDGET } else { default })
+    }
+
+    /// Calls `search` with its limits, and shows its progress.
+    pub(crate) fn with_limits<T>(&self, runs: u64, deadline: &Deadline, search: impl FnOnce(Limits<'_>) -> T) -> T {
+        // Without the first run, nothing would be known about the failure.
+        let mut grace = Some(deadline.grace());
+        let wait = self.environment.show_progress("keeping");
+        let runs_max = (runs != RUNS_WITH_BUDGET).then_some(runs);
+        let budget_micros = self.budget().as_micros().max(1);
         search(Limits {
             threads: self.args.jobs.threads(),
-            runs: runs_max,
-            progress: &mut |runs| waiting.update(|| describe_progress(runs, runs_max)),
-            interrupted: interrupts::stop_flag(),
+            runs,
+            percent_of_budget: &|| (100 * deadline.spent().real.as_micros() / budget_micros).min(100) as u64,
+            progress: &mut |status: Status| {
+                grace = None;
+                wait.set_status(&describe_status(status, runs_max, deadline.spent().cpu));
+            },
+            interrupted: deadline.stop_flag(),
         })
     }
 }
 
-/// Describes the runs so far. `runs_max` limits the choice of a file, and then its measurement.
-fn describe_progress(runs: u64, runs_max: u64) -> String {
-    format!("looking for a reliable file: {runs} runs (up to {runs_max} to choose it, then {runs_max} to measure it)")
-}
-
 /// Separates a measurement from its candidate.
 pub(crate) fn split_off_candidate<C>(measured: Measured<C>) -> (C, Measured<()>) {
-    let Measured { candidate, rate, other_failures, witnesses, total_runs } = measured;
-    (candidate, Measured { candidate: (), rate, other_failures, witnesses, total_runs })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_progress_names_both_limits() {
-        assert!(describe_progress(32, 300).ends_with("32 runs (up to 300 to choose it, then 300 to measure it)"));
-    }
+    let Measured { candidate, rate, other_failures, witnesses, total_runs, is_cut_short } = measured;
+    (candidate, Measured { candidate: (), rate, other_failures, witnesses, total_runs, is_cut_short })
 }

@@ -4,8 +4,9 @@
 //! *schedule*: the flags, such as `--interrupt sites`, with which many seeds fail. The file has those flags, and the
 //! command that runs only the failing test.
 
-use super::draft::{Draft, Ending, Keeping, RUNS_OF_OTHERS, split_off_candidate};
+use super::draft::{Draft, Keeping, RUNS_OF_OTHERS, split_off_candidate};
 use crate::Error;
+use crate::cli::deadline::Deadline;
 use crate::cli::results::runs::Runs;
 use crate::cli::work::last_test::LastTest;
 use crate::cli::work::project::Project;
@@ -15,11 +16,11 @@ use crate::test::{KeptSchedule, PrivateInput, Scheduling};
 use raftbox_scenario::kept::Kept;
 use raftbox_scenario::schedule::Overrides;
 use raftbox_tools::error::wrong;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
-/// Builds the tests of the last failure again, and searches for their kept file.
-pub(crate) fn draft(keeping: &Keeping<'_>, err: &mut dyn Write) -> Result<Ending, Error> {
+/// Builds the tests of the last failure again, and searches for their kept file. Returns `None` if no other
+/// seed has failed.
+pub(crate) fn draft(keeping: &Keeping<'_>) -> Result<Option<Draft>, Error> {
     let failure = keeping.failure;
     let Some(LastTest { runner, seed, test, .. }) = LastTest::build(failure, None, keeping.environment)? else {
         return Err(wrong(format!("a kept file refers to sources in Go or Rust, and `{}` has none", failure.runs)));
@@ -31,9 +32,11 @@ pub(crate) fn draft(keeping: &Keeping<'_>, err: &mut dyn Write) -> Result<Ending
     let project_folder = Project::find().map_or(PathBuf::from("."), |(_, folder)| folder);
     let path = keeping.choose_path(&project_folder)?;
 
+    let deadline = &Deadline::after(Some(keeping.budget()));
+    let runs_max = keeping.runs_max(RUNS_OF_OTHERS);
     let found =
-        keeping.with_limits(RUNS_OF_OTHERS, err, |limits| runner.find_schedule(&failure.property, seed, limits));
-    Ending::of(found.map(|schedule| Some(draft_of(keeping, path, schedule?))))
+        keeping.with_limits(runs_max, deadline, |limits| runner.find_schedule(&failure.property, seed, limits))?;
+    Ok(found.map(|schedule| draft_of(keeping, path, schedule)))
 }
 
 fn draft_of(keeping: &Keeping<'_>, path: PathBuf, found: KeptSchedule) -> Draft {
@@ -49,7 +52,8 @@ fn draft_of(keeping: &Keeping<'_>, path: PathBuf, found: KeptSchedule) -> Draft 
         schedule,
         ..Kept::default()
     };
-    for input in inputs {
+    // Without time for their own trials, the inputs are those that the original failure needs.
+    for input in inputs.unwrap_or_else(|| keeping.failure.inputs.clone()) {
         match input {
             PrivateInput::Variable(name) => kept.needs_env.push(name),
             PrivateInput::File(file) => kept.needs_files.push(path_from_file(&file)),

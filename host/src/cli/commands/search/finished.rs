@@ -374,15 +374,14 @@ fn explain_groups_briefly(
 
     let mut accounts = Vec::new();
     for group in &all_groups {
-        let Some(case) = cases.iter().find(|case| case.has_group(group)) else {
+        let Some(case) = cases.iter().find(|case| case.has_group(group)).filter(|_| explainer.has_time_for_account())
+        else {
             text::search::print_group_without_account(printer, group, out)?;
             continue;
         };
         let heading_height = text::search::print_heading_of_account(printer, group, out)?;
 
-        if interrupts::received().is_none()
-            && let Some(seed_account) = explainer.build_account(case)?
-        {
+        if let Some(seed_account) = explainer.build_account(case)? {
             text::search::print_account(printer, built, summary, &seed_account, heading_height, out)?;
             accounts.push((seed_account, case));
         }

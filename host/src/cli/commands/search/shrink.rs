@@ -49,8 +49,9 @@ fn shrink_each_property(
     let names_modules = built.scenario.modules().next().is_some();
     let guest = if names_modules { None } else { built.changes.guest.as_deref() };
 
-    for (seed, property) in examples::to_shrink(summary) {
-        if interrupts::received().is_some() {
+    for (index, (seed, property)) in examples::to_shrink(summary).into_iter().enumerate() {
+        // The end of a budget leaves one result.
+        if interrupts::received().is_some() || (index > 0 && explainer.early_end().is_some()) {
             break;
         }
         let Some(shrunk_run) = shrinking::shrink(explainer, &built.header(seed), Some(property), guest)? else {
@@ -91,7 +92,7 @@ fn shrink_into_file(
     };
     // The two `None`s choose no particular property and no guest.
     let result = shrinking::shrink_and_save(explainer, &built.header(seed), None, None, save)?;
-    let Some(ShrunkRun { shrunk, is_interrupted, seed_account: shrunk_account, .. }) = result else {
+    let Some(ShrunkRun { shrunk, early_end, seed_account: shrunk_account, .. }) = result else {
         match interrupts::received() {
             Some(_) => writeln!(out, "interrupted, so {name} was not written")?,
             None => writeln!(out, "seed {seed} violates no property, so {name} was not written")?,
@@ -109,5 +110,5 @@ fn shrink_into_file(
         account::print(shrunk_account, "Account of the shrunk run", explainer.environment, out)?;
         writeln!(out)?;
     }
-    Ok(shrunk_run::print_saved_cluster(&shrunk, is_interrupted, file, out)?)
+    Ok(shrunk_run::print_saved_cluster(&shrunk, early_end, file, out)?)
 }

@@ -27,6 +27,7 @@ use raftbox_tools::files;
 use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
+use std::time::Duration;
 
 const FLAG: &str = "--artifacts";
 
@@ -67,10 +68,11 @@ fn script_lines(failure: &LastFailure) -> Vec<String> {
     lines
 }
 
-/// Writes the files of the first failure, if there is one.
+/// Writes the files of the first failure, if there is one. `budget` limits its trials and its shrinking.
 pub(crate) fn write(
     folder: &Path,
     failures: &[LastFailure],
+    budget: Option<Duration>,
     environment: &Environment,
     err: &mut dyn Write,
 ) -> Result<(), Error> {
@@ -87,11 +89,11 @@ pub(crate) fn write(
     files::create(FLAG, &folder.join(SCRIPT), script.as_bytes())?.keep();
 
     match failure.kind {
-        FailureKind::Test => show::draw_test(failure, Drawing::Svg, &folder.join(PICTURE), environment, err)?,
-        FailureKind::Lab => show::draw_test(failure, Drawing::Report, &folder.join(REPORT), environment, err)?,
+        FailureKind::Test => show::draw_test(failure, Drawing::Svg, &folder.join(PICTURE), budget, environment, err)?,
+        FailureKind::Lab => show::draw_test(failure, Drawing::Report, &folder.join(REPORT), budget, environment, err)?,
         FailureKind::Unexplained => {}
         FailureKind::Violation => {
-            let (built, header, seed_account) = show::explain_failure(failure, environment, &mut io::sink())?;
+            let (built, header, seed_account) = show::explain_failure(failure, budget, environment, &mut io::sink())?;
             bug_report::write_files(
                 &BugReport::of_file(&folder.join(REPORT)),
                 [&seed_account.account],

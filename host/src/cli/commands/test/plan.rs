@@ -128,11 +128,12 @@ impl Plan {
             let guest = search.runs.changes.guest.clone();
             let (mut request, own_flags) = self.parse(search.runs, flags)?;
 
-            // The user's seeds replace both the default seeds and the default budget.
+            // The user's seeds or budget replace both the default seeds and the default budget.
             job.has_users_seeds = request.has_seeds();
-            if !job.has_users_seeds {
+            request.fill_budget_with_seeds();
+            if !request.has_seeds() {
                 request.runs.seeds.clone_from(&search.seeds);
-                request.execution.budget = request.execution.budget.or(search.budget);
+                request.execution.budget = search.budget;
             }
             reason_to_skip = reason_to_skip_kept_files(&request);
             if own_flags.fresh_seeds {

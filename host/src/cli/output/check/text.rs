@@ -104,10 +104,10 @@ pub(crate) fn print_note_on_knossos(environment: &Environment, out: &mut dyn Wri
 
 /// Prints the last lines of the command.
 pub(crate) fn print_totals(totals: &Totals, args: &Args, out: &mut dyn Write) -> io::Result<()> {
-    let Totals { linearizable, not_linearizable, inconclusive, wall_time, memory } = totals;
+    let Totals { linearizable, not_linearizable, inconclusive, cpu_time, memory } = totals;
     if args.histories.len() > 1 {
-        let millis = wall_time.as_millis();
-        writeln!(out, "{FAINT}speed       {FAINT:#}{millis} ms wall time, at most {memory} of memory")?;
+        let millis = cpu_time.as_millis();
+        writeln!(out, "{FAINT}speed       {FAINT:#}{millis} ms CPU time, at most {memory} of memory")?;
         writeln!(out, "{linearizable} linearizable, {not_linearizable} not linearizable, {inconclusive} inconclusive")?;
     }
 

@@ -37,10 +37,10 @@ pub(crate) fn print_run(report: &Report<'_>, accounts: &[SeedAccount], out: &mut
     let events = format_thousands(report.record.trace.events());
     let size = format!("{turns} turns, {events} events, {} simulated", seconds(simulated_us));
     let speed = format!(
-        "{} wall time, {} turns/s, {} simulated seconds per second",
-        seconds(report.wall_us),
-        format_thousands(per_second(report.turns, report.wall_us)),
-        format_thousands(per_second(simulated_us, report.wall_us) / 1_000_000)
+        "{} CPU time, {} turns/s, {} simulated seconds per second",
+        seconds(report.cpu_us),
+        format_thousands(per_second(report.turns, report.cpu_us)),
+        format_thousands(per_second(simulated_us, report.cpu_us) / 1_000_000)
     );
 
     writeln!(out)?;
@@ -113,12 +113,12 @@ pub(crate) fn print_speed_and_ledger(
         return Ok(());
     }
 
-    let wall_us = u64::try_from(summary.wall.as_micros()).unwrap_or(u64::MAX).max(1);
+    let cpu_us = u64::try_from(summary.spent.cpu.as_micros()).unwrap_or(u64::MAX).max(1);
     let speed = format!(
-        "{} wall time, {} seeds per minute, {} events per second",
-        seconds(wall_us),
-        format_thousands(per_second(summary.seeds * 60, wall_us)),
-        format_thousands(per_second(summary.events, wall_us))
+        "{} CPU time, {} seeds per CPU minute, {} events per CPU second",
+        seconds(cpu_us),
+        format_thousands(per_second(summary.seeds * 60, cpu_us)),
+        format_thousands(per_second(summary.events, cpu_us))
     );
     print_row("speed", &speed, printer.environment.width, out)?;
 
