@@ -19,7 +19,8 @@ fn a_cluster_of_each_kind_runs_searches_shrinks_saves_and_packs() {
         let (said, _) = folder.command(&format!("run @{file} --seed 3 --nodes 2 --for 2s --without crash"));
         assert!(said.contains(&outcome.digest.to_string()) && outcome.broken[0].property == property, "{said}");
 
-        let summary = cluster.search(2..6).run().unwrap();
+        assert_eq!(cluster.search(2..6).run().unwrap().failed[&3][0], outcome.broken[0]);
+        let summary = cluster.search(2..6).run_to_end().run().unwrap();
         assert_eq!((summary.seeds, summary.causes().len(), &summary.failed[&3]), (4, 1, &outcome.broken));
         let small = cluster.shrink(3, folder.path("small.toml")).unwrap().unwrap();
         assert!(!Cluster::open(folder.path("small.toml")).unwrap().run(3).unwrap().failures().is_empty());

@@ -8,6 +8,7 @@ mod bugs;
 mod builds;
 mod cli;
 mod clusters;
+mod early_end;
 mod hunt;
 mod kept;
 mod kinds;

@@ -3,25 +3,7 @@
 //! The servers only print a script of *facts*, the lines in which a Raft node reports its steps, or of log lines.
 
 use raftbox_test_support::folder::Folder;
-use raftbox_test_support::wasi::module;
-use std::fmt::Write;
-
-/// The lines of a server, each with its time in milliseconds.
-type Script<'a> = &'a [(u64, &'a str)];
-
-/// Returns a program that prints a script, and then runs `end`.
-fn printer(script: Script<'_>, end: &str) -> Vec<u8> {
-    let mut data = String::new();
-    let mut body = String::new();
-    let mut now = 0;
-    for (address, (at, line)) in (4096..).step_by(256).zip(script) {
-        write!(data, r#"(data (i32.const {address}) "{line}\0a")"#).unwrap();
-        write!(body, "(call $sleep (i64.const {}))", (at - now) * 1_000_000).unwrap();
-        write!(body, "(call $print (i32.const {address}) (i32.const {}))", line.len() + 1).unwrap();
-        now = *at;
-    }
-    module(&format!(r#"{data} (func (export "_start") {body} {end})"#))
-}
+use raftbox_test_support::wasi::{Script, printer};
 
 /// Runs one seed of a cluster with a server for each script. `client.wasm` ends after 3 s.
 fn run(keys: &str, scripts: &[Script<'_>]) -> (String, u8) {

@@ -21,6 +21,7 @@ use crate::mentions::Mentions;
 use crate::{Clue, LibraryBug};
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId};
 use raftbox_observe::EventRef;
+use raftbox_observe::host_line::ENDLESS_LOOP;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::fmt;
@@ -232,6 +233,14 @@ impl Breach {
     #[must_use]
     pub fn is_from_facts(&self) -> bool {
         matches!(self.clues.first(), Some(Clue::Fact(..)))
+    }
+
+    /// Whether the host has ended a program in an endless loop. Each run of that turn uses the whole limit of work.
+    #[must_use]
+    pub fn is_endless_loop(&self) -> bool {
+        let BreachKind::Exit { message, .. } = &self.kind else { return false };
+        let is_reason = |caveat: &Caveat| matches!(caveat, Caveat::TrapReason(why) if why.starts_with(ENDLESS_LOOP));
+        message.contains(ENDLESS_LOOP) || self.caveats.iter().any(is_reason)
     }
 
     /// Returns the bug of a library that has certainly caused it.

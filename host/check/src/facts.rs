@@ -6,7 +6,7 @@
 //! for a rule is a *ruling*.
 //!
 //! The judge runs at the end. Only then are the machine of each ID, the groups, and the departure of each queued reply
-//! known.
+//! known. A search also runs it earlier, and trusts that result only if the rules are fixed by then.
 //!
 //! | file | contents |
 //! |---|---|
@@ -122,6 +122,8 @@ pub struct JudgedFacts {
     pub(crate) leader_rulings: Vec<Ruling>,
     /// The steps that have switched rules off, in order.
     pub(crate) rescues: Vec<Rescue>,
+    /// Whether further facts of the same nodes can switch no rule on or off.
+    pub(crate) has_fixed_rules: bool,
 }
 
 impl RaftFacts {
@@ -150,6 +152,11 @@ impl RaftFacts {
         self.lines.push(FactLine { moment, machine: TEST_MACHINE, boot: process as usize, text: text.into() });
     }
 
+    /// Whether no node has reported a fact yet.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.lines.is_empty()
+    }
+
     /// Judges the facts so far.
     #[must_use]
     pub fn judge(&self) -> JudgedFacts {
@@ -163,7 +170,8 @@ impl RaftFacts {
             Err(unreadable) => return JudgedFacts { rulings: vec![unreadable.ruling()], ..JudgedFacts::default() },
         };
 
-        let mut result = JudgedFacts::default();
+        let has_fixed_rules = groups.iter().all(|group| rulings::are_rules_fixed(self, group));
+        let mut result = JudgedFacts { has_fixed_rules, ..JudgedFacts::default() };
         for group in &groups {
             rulings::judge_group(&mut result, self, group);
             if group.is_judged_together() {

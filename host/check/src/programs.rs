@@ -33,6 +33,7 @@
 //! | `disks` | the disk faults that excuse a failure, or add a caveat to it |
 //! | `resources` | the census of each server, by the user's limits |
 //! | `lines` | long lines, and lines in a wrong form |
+//! | `interim` | the violations that are certain before the run ends |
 //! | `left_out` | the parts of a run that no checker has judged |
 //! | `remedies` | the properties that are off, and what switches them on |
 //! | `reached` | the counts of what the programs have printed |
@@ -48,6 +49,7 @@ mod fault_periods;
 mod followers;
 mod groups;
 mod history;
+mod interim;
 mod leaders;
 mod left_out;
 mod lines;
@@ -74,6 +76,7 @@ pub use exits::KILLED;
 pub use expected_exits::{ExitRules, ExpectedExit};
 pub use fault_periods::Latencies;
 pub use history::{JudgedHistory, entry_in, is_entry};
+pub use interim::Interim;
 pub use left_out::UnjudgedPart;
 pub use majority::describe_non_voters;
 pub use members::OperatorSettings;

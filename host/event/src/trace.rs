@@ -137,6 +137,19 @@ impl Trace {
         }
     }
 
+    /// Drops the kept events, and keeps no more.
+    pub fn forget_events(&mut self) {
+        self.keep = Keep::Nothing;
+        self.segments = Vec::new();
+        self.open = Vec::new();
+    }
+
+    /// Whether the last step has completed a segment, and the kept events now have more than this number of bytes.
+    #[must_use]
+    pub fn has_outgrown(&self, bytes_max: u64) -> bool {
+        self.open.is_empty() && self.kept_bytes() > bytes_max
+    }
+
     /// The identity of the run, with which the digest starts.
     #[must_use]
     pub fn identity(&self) -> &[u8] {

@@ -10,6 +10,8 @@ use std::fmt;
 
 /// The start of each line, except for those about a busy loop and a withheld file.
 pub const PREFIX: &str = "raftbox: ";
+/// The start of the reason for which the host ends a program that never waits.
+pub const ENDLESS_LOOP: &str = "endless loop: the program does not stop working";
 const UNSUPPORTED: &str = "raftbox: the program calls ";
 const CALL_FAILS: &str = ", which raftbox does not support; the call fails";
 const IN_TEST: &str = " in ";

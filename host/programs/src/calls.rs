@@ -67,6 +67,7 @@ use abi::{
     with_process,
 };
 use io_points::WriteState;
+use raftbox_observe::host_line::ENDLESS_LOOP;
 use raftbox_sim::stacks::CallKind;
 use waiting::wait_for_sync;
 use wasmtime::Linker;
@@ -274,7 +275,7 @@ fn check_for_endless_loop(caller: &mut Caller<'_>) -> wasmtime::Result<()> {
     let process = caller.data_mut();
     let new_fuel = process.work.refuel(unused_fuel);
     if process.work.is_exhausted() {
-        process.kernel.console.say("endless loop: the program does not stop working, so its clock fails now");
+        process.kernel.console.say(&format!("{ENDLESS_LOOP}, so its clock fails now"));
     }
     caller.set_fuel(new_fuel)
 }

@@ -1,5 +1,6 @@
 //! The ways in which a program can end, and the error for a run that has no result.
 
+use raftbox_observe::host_line::ENDLESS_LOOP;
 use raftbox_sim::engine::Abort;
 use std::fmt;
 
@@ -41,7 +42,7 @@ impl Ending {
             Self::Exit(_) | Self::WrongStep => return None,
             Self::Deadlock => "deadlock: the program waits for ever".into(),
             Self::Timeout => "timeout: the program still runs after its virtual time is over".into(),
-            Self::Endless(stack) => format!("endless loop: the program does not stop working{stack}"),
+            Self::Endless(stack) => format!("{ENDLESS_LOOP}{stack}"),
             Self::Output => "the program prints more than 64 MiB".into(),
             Self::Crash => "the machine crashed".into(),
             Self::Interrupted => "the run was interrupted".into(),

@@ -114,9 +114,9 @@ impl<G: Guest + Clone> Campaign<Native<G>> {
             run_name: String::new(),
             secrets: Secrets::default(),
             read_earlier_results: Box::new(|_| Ok(Before::default())),
-            create_worker: Box::new(move |twice| {
+            create_worker: Box::new(move |mode| {
                 let header = |seed| self.header(seed);
-                Searchable::cluster_worker(|| Ok(create_engine()), header, None, twice, &NEVER_INTERRUPTED)
+                Searchable::cluster_worker(|| Ok(create_engine()), header, None, mode, None, &NEVER_INTERRUPTED)
             }),
             describe_run: Box::new(move |seed| story(create_engine(), &self.header(seed))),
         })

@@ -205,7 +205,14 @@ impl Cluster {
         self.with_seed(seed, |built| {
             let outcome = self.run(seed)?;
             let Some(breach) = first_breach(&outcome.broken) else { return Ok(None) };
-            Ok(built.nodes.account(&built.header(seed), breach, &outcome.broken, &self.environment, &ENDS_SEEDS)?)
+            Ok(built.nodes.account(
+                &built.header(seed),
+                breach,
+                &outcome.broken,
+                None,
+                &self.environment,
+                &ENDS_SEEDS,
+            )?)
         })
     }
 

@@ -9,7 +9,7 @@
 //! | `plan`, `script_link`, `sharing` | read a run from a scenario or a link, and make links |
 //! | `watch`, `inspection`, `single_run` | run one seed, find the states of its nodes, and explain its failures |
 //! | `outputs` | checks that the files of a search can be written |
-//! | `seeds`, `progress` | run many seeds, and follow them |
+//! | `seeds`, `progress`, `findings` | run many seeds, follow them, and print their first failures at once |
 //! | `explainer`, `cached_accounts` | find the events that led to a failure, and keep them for `show` |
 //! | `shrinking`, `shrink_test` | reduce a failure of a cluster, or of a test |
 //! | `harm` | continues failing runs until a client sees harm |
@@ -23,6 +23,7 @@ pub(crate) mod course;
 pub(crate) mod cover_tests;
 pub(crate) mod difference;
 pub(crate) mod explainer;
+mod findings;
 pub(crate) mod harm;
 pub(crate) mod inspection;
 pub(crate) mod last_events;

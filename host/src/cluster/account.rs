@@ -1,9 +1,9 @@
 //! Builds the *account* of a failure: the chain of events that led to a violation (a `Breach`).
 //!
-//! A search keeps no events. So [`Nodes::account`] runs the failing seed again, and records them. `raftbox replay` has
-//! the events already, and calls [`Nodes::account_from_events`]. The crate `raftbox-explain` does the reasoning. This
-//! file adds the parts that need the compiled nodes: descriptions of messages, disk reads, stacks and compiler
-//! versions.
+//! [`Nodes::account`] takes the events from the recorded runs of a search, or runs the failing seed again. `raftbox
+//! replay` has the events already, and calls [`Nodes::account_from_events`]. The crate `raftbox-explain` does the
+//! reasoning. This file adds the parts that need the compiled nodes: descriptions of messages, disk reads, stacks and
+//! compiler versions. None of these repeats an endless loop.
 //!
 //! Nodes are either *guests*, which are Raft nodes written for raftbox, or ordinary *programs*.
 
@@ -20,9 +20,10 @@ use raftbox_scenario::NameRule;
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine as _, Node as _};
-use raftbox_sim::simulation::{Record, Simulation};
+use raftbox_sim::simulation::Simulation;
 use raftbox_sim::stacks::{Events, Wanted};
-use raftbox_tools::hunt::judge_until;
+use raftbox_tools::early_end::failures_of_trial;
+use raftbox_tools::hunt::recorded_runs::{LoggedLines, RecordedRun};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -74,6 +75,7 @@ impl Nodes {
         // If a server fails after a crash has lost its data, another run finds out what it read from its disk.
         if let Self::Programs(servers) = self
             && evidence.wants_reads(breach)
+            && !breach.is_endless_loop()
         {
             let wanted = Wanted { header, events, numbers: [breach.event].into() };
             let found = unless_interrupted(servers.engine(&servers.disk).stacks(&wanted), &ENDS_SEEDS)?;
@@ -93,29 +95,58 @@ impl Nodes {
         Ok(account)
     }
 
-    /// Runs a plan again, and returns the account of its failure. Returns `None` if `interrupted` became true.
+    /// Returns the account of a failure of a plan. Returns `None` if `interrupted` became true.
+    ///
+    /// `shortened_to` is the number of events of the run that has these `failures`, if a search has ended it early.
     pub(crate) fn account(
         &self,
         header: &Header,
         breach: &Breach,
         failures: &[Failure],
+        shortened_to: Option<u64>,
         environment: &Environment,
         interrupted: &AtomicBool,
     ) -> Result<Option<FailureAccount>, Abort> {
         // Find the last event that the account needs. For linearizability, later answers can show that an operation
         // took effect. For other properties, it is the first harm that a client saw, or else the violation itself.
         let last_event = if breach.property == LINEARIZABILITY {
-            EventNumber::MAX
+            shortened_to.map_or(EventNumber::MAX, |events| EventNumber::new(events - 1))
         } else {
             FailureAccount::harm_of(breach, failures).unwrap_or(breach).event
         };
+        let Some(RecordedRun { trace, logged }) = self.run_up_to(header, last_event, breach.event, interrupted)? else {
+            return Ok(None);
+        };
+
+        let events = &|| Box::new(trace.iter()) as Events<'_>;
+        let mut account = self.account_from_events(header, events, breach, failures, logged.0, environment)?;
+        if shortened_to.is_some() {
+            account.note_early_end(failures);
+        }
+        self.try_ext4(header, &mut account, interrupted)?;
+        Ok(Some(account))
+    }
+
+    /// Returns the run of a plan up to the step that has `last_event`, with the last log lines up to `last_logged`. It
+    /// runs the plan only if that is not recorded. Returns `None` if `interrupted` became true.
+    pub(crate) fn run_up_to(
+        &self,
+        header: &Header,
+        last_event: EventNumber,
+        last_logged: EventNumber,
+        interrupted: &AtomicBool,
+    ) -> Result<Option<RecordedRun>, Abort> {
+        if let Some(mut run) = self.recorded_runs().and_then(|runs| runs.up_to(header, last_event)) {
+            run.logged.0.retain(|(moment, ..)| moment.number() <= last_logged);
+            return Ok(Some(run));
+        }
 
         let mut logged = VecDeque::new();
-        let record: Record = with_engine!(self.engine()?, |engine| {
+        let trace = with_engine!(self.engine()?, |engine| {
             let mut run = Simulation::start(engine, header, Keep::All)?;
             while run.record().trace.events() <= last_event.get() {
                 let step_result = run.step_with_log(|event, lines| {
-                    if event.number() <= breach.event {
+                    if event.number() <= last_logged {
                         let moment = event.moment();
                         logged.extend(lines.iter().map(|line| (moment, line.node, line.line.clone())));
                         logged.drain(..logged.len().saturating_sub(LOG_LINES_MAX));
@@ -127,27 +158,23 @@ impl Nodes {
                     None => return Ok(None),
                 }
             }
-            run.record().clone()
+            run.record().trace.clone()
         });
-
-        let mut account =
-            self.account_from_events(header, &|| Box::new(record.trace.iter()), breach, failures, logged, environment)?;
-        self.try_ext4(header, &mut account, interrupted)?;
-        Ok(Some(account))
+        Ok(Some(RecordedRun { trace, logged: LoggedLines(logged.into()) }))
     }
 
     /// Runs the plan with the rules of ext4, if a crash before the failure can have lost file names that ext4 keeps.
     fn try_ext4(&self, header: &Header, account: &mut FailureAccount, interrupted: &AtomicBool) -> Result<(), Abort> {
-        if !account.breach.caveats.contains(&Caveat::PosixNames) {
+        if !account.breach.caveats.contains(&Caveat::PosixNames) || account.breach.is_endless_loop() {
             return Ok(());
         }
 
         let mut changed = header.clone();
         changed.plan.scenario.disk.names = Some(NameRule::Ext4);
-        let outcome =
-            self.engine().and_then(|engine| with_engine!(engine, |engine| judge_until(engine, &changed, interrupted)));
-        if let Some(outcome) = unless_interrupted(outcome, interrupted)? {
-            account.add_ext4_trial(&outcome.broken);
+        let original = Some(&account.breach);
+        let result = with_engine!(self.engine()?, |engine| failures_of_trial(engine, &changed, original, interrupted));
+        if let Some(failures) = unless_interrupted(result, interrupted)? {
+            account.add_ext4_trial(&failures);
         }
         Ok(())
     }

@@ -23,8 +23,8 @@ use raftbox_sim::engine::Abort;
 use raftbox_sim::engine::wasmtime::Wasmtime;
 use raftbox_sim::engine::{Engine as _, Node as _};
 use raftbox_sim::simulation::Simulation;
+use raftbox_tools::early_end::failures_of_trial;
 use raftbox_tools::harm::{self, Harm};
-use raftbox_tools::hunt::{Outcome, judge_until};
 use raftbox_tools::likelihood::{self, Likelihood};
 use raftbox_tools::needed::{self, FailureSite, Needed};
 use std::rc::Rc;
@@ -164,12 +164,8 @@ impl Nodes {
             settings.insert("oversleep".into(), Setting::Text(time.into()));
         }
 
-        let outcome = with_engine_factory!(self, |new_engine| new_engine().and_then(|engine| judge_until(
-            engine,
-            &changed,
-            interrupted
-        )));
-        Ok(unless_interrupted(outcome, interrupted)?.as_ref().is_some_and(Outcome::is_well))
+        let result = with_engine!(self.engine()?, |engine| failures_of_trial(engine, &changed, None, interrupted));
+        Ok(unless_interrupted(result, interrupted)?.is_some_and(|failures| failures.is_empty()))
     }
 
     /// Measures when a failure became certain. `progress` gets the number of runs. Returns `None` after an interrupt.

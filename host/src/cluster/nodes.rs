@@ -24,6 +24,7 @@ use raftbox_sim::engine::wasmtime::{Compiled, Wasmtime};
 use raftbox_sim::simulation::{Record, Simulation, replay};
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::error::wrong;
+use raftbox_tools::hunt::recorded_runs::RecordedRuns;
 use raftbox_tools::masking::Secrets;
 use raftbox_tools::run_file::{Body, PackedGuest, RunFile};
 use raftbox_tools::shrink::{Progress, ShrinkError, Shrunk, shrink_on};
@@ -61,6 +62,14 @@ impl Nodes {
         match self {
             Self::Guests(..) => Secrets::of(scenario),
             Self::Programs(servers) => servers.secrets(scenario),
+        }
+    }
+
+    /// Returns the events of the failing runs so far. Guests have none, because their runs are cheap to repeat.
+    pub(crate) fn recorded_runs(&self) -> Option<&RecordedRuns> {
+        match self {
+            Self::Guests(..) => None,
+            Self::Programs(servers) => Some(&servers.recorded_runs),
         }
     }
 

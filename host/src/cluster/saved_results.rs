@@ -131,8 +131,15 @@ impl Nodes {
         let mut accounts = Vec::new();
         for breach in examples::to_explain_in_run(scenario, failures) {
             let account = match known.iter().find(|account| account.breach == *breach) {
-                Some(account) => Some(FailureAccount::clone(account)),
-                None => self.account(header, breach, failures, environment, &ENDS_SEEDS)?,
+                Some(account) => {
+                    // A search can have ended the run of that account before its later failures.
+                    let mut account = FailureAccount::clone(account);
+                    if scenario.client_count() > 0 {
+                        account.add_sequel(failures);
+                    }
+                    Some(account)
+                }
+                None => self.account(header, breach, failures, None, environment, &ENDS_SEEDS)?,
             };
 
             // An interrupt leaves an account unfinished. The events are still worth saving.

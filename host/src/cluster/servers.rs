@@ -22,6 +22,7 @@ use raftbox_scenario::plan::sha256;
 use raftbox_scenario::{CLIENTS_MAX, Scenario};
 use raftbox_toolchain::go::WORK_MAX;
 use raftbox_tools::error::wrong;
+use raftbox_tools::hunt::recorded_runs::RecordedRuns;
 use raftbox_tools::masking::Secrets;
 use raftbox_tools::run_file::{PackedGuest, RunFile};
 use serde::{Deserialize, Serialize};
@@ -50,6 +51,8 @@ pub(crate) struct Servers {
     pub(crate) version: Version,
     /// The names of the variables that the programs get from the user's shell.
     pub(crate) inherited: BTreeSet<String>,
+    /// The events of the failing runs so far.
+    pub(crate) recorded_runs: RecordedRuns,
 }
 
 /// All that the programs got from the host that saved them. Files store these fields by name.
@@ -142,6 +145,7 @@ impl Servers {
             is_tested,
             version: Version::CURRENT,
             inherited: BTreeSet::new(),
+            recorded_runs: RecordedRuns::default(),
         })
     }
 

@@ -13,6 +13,7 @@ use raftbox_programs::unwind;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::Abort;
 use raftbox_sim::engine::wasmtime::{Unwinder, Wasmtime};
+use raftbox_sim::simulation::RecordedStep;
 use raftbox_sim::stacks::{Events, Wanted};
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -36,7 +37,14 @@ impl Nodes {
         }
 
         let requests = account.wanted_stacks(events);
-        let wanted = &Wanted { header, events, numbers: requests.events() };
+        let mut numbers = requests.events();
+        // The turn of an endless loop is too dear to repeat, and the message of its failure has its stack.
+        if account.breach.is_endless_loop()
+            && let Some(turn) = RecordedStep::all(events()).take_while(|step| step.first <= account.breach.event).last()
+        {
+            numbers.retain(|number| *number < turn.first);
+        }
+        let wanted = &Wanted { header, events, numbers };
         if wanted.numbers.is_empty() {
             return Ok(());
         }

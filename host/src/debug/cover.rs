@@ -110,14 +110,14 @@ impl CountedCluster {
         let nodes = &self.nodes;
         let header_of_seed = |seed| built.header(seed);
         searchable.probes = Some(&self.hits);
-        searchable.create_worker = Box::new(move |twice| match nodes {
+        searchable.create_worker = Box::new(move |mode| match nodes {
             ProbedNodes::Programs(kinds) => {
                 let new_engine = || Ok(Rc::new(Programs::new(kinds.clone())));
-                Searchable::cluster_worker(new_engine, header_of_seed, built.kept_goal(), twice, &ENDS_SEEDS)
+                Searchable::cluster_worker(new_engine, header_of_seed, built.kept_goal(), mode, None, &ENDS_SEEDS)
             }
             ProbedNodes::Guests(compiled, take_probe) => {
                 let new_engine = || Ok(Rc::new(Wasmtime::with_probes(compiled, take_probe)?));
-                Searchable::cluster_worker(new_engine, header_of_seed, built.kept_goal(), twice, &ENDS_SEEDS)
+                Searchable::cluster_worker(new_engine, header_of_seed, built.kept_goal(), mode, None, &ENDS_SEEDS)
             }
         });
 

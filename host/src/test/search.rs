@@ -31,7 +31,7 @@ use raftbox_tools::hunt::tally::Tally;
 use raftbox_tools::hunt::{DETERMINISM, Outcome};
 use raftbox_tools::masking::Secrets;
 use raftbox_tools::scope::{Item, Scope, Topic};
-use raftbox_tools::search::{About, Probes, Searchable, Worker};
+use raftbox_tools::search::{About, Probes, RunMode, Searchable, Worker};
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, Receiver};
 
@@ -52,7 +52,8 @@ impl Runner {
         };
         let names = LedgerNames::new(runners, &about.name);
 
-        let create_worker = move |runs_twice| -> Result<Worker<'a>, Abort> {
+        let create_worker = move |mode| -> Result<Worker<'a>, Abort> {
+            let runs_twice = mode == RunMode::Twice;
             Ok(Box::new(move |seed| {
                 let outcome = Self::run_all(runners, seed, runs_twice, observer);
                 // After a signal such as Ctrl-C, the run may have ended early, so its result means nothing.

@@ -12,17 +12,20 @@
 //! | [`groups`] | groups the failures that probably come from one bug |
 //! | `coverage` | the interruptions that the seeds of a test have covered |
 //! | [`ledger`] | saves the result of each seed, one per line |
+//! | [`recorded_runs`] | keeps the events of failing runs for their explanation |
 //! | [`tally`] | counts the events of a run |
 
 pub mod coverage;
 pub mod groups;
 pub mod ledger;
+pub mod recorded_runs;
 pub mod tally;
 
 pub use crate::settings;
 
+use crate::early_end::Lookout;
 use crate::measure::Meter;
-use raftbox_check::{Ruling, Status};
+use raftbox_check::{Breach, Ruling, Status};
 use raftbox_event::trace::{self, Digest, Keep};
 use raftbox_event::{Decoder, Event, Micros};
 use raftbox_explain::event_lines::Text;
@@ -35,6 +38,7 @@ use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::simulation::{Record, Simulation};
 use raftbox_sim::world::turn::Turn;
+use recorded_runs::{LoggedLines, RUN_BYTES_MAX, RecordedRun, RecordedRuns};
 use std::fmt::Write as _;
 use std::ops::Range;
 use std::rc::Rc;
@@ -53,7 +57,8 @@ pub fn cores() -> usize {
 pub struct Outcome {
     /// The seed.
     pub seed: u64,
-    /// A hash of its run. Two runs with the same digest are the same run.
+    /// A hash of its run. Two runs with the same digest are the same run. A run that a search has ended early has
+    /// another digest than the whole run.
     pub digest: Digest,
     /// The number of events.
     pub events: u64,
@@ -139,6 +144,69 @@ pub fn judge_and_observe<E: Engine<Turn>>(
         }
     }
     Ok(Some(final_outcome(&simulation, header, tally, meter)))
+}
+
+/// Does the same as [`judge_until`] for a seed in a search of programs, and offers a failing run to `recorded_runs`.
+///
+/// With `may_end_early`, the run ends soon after a certain violation.
+pub(crate) fn judge_and_record<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    may_end_early: bool,
+    recorded_runs: &RecordedRuns,
+    interrupted: &AtomicBool,
+) -> Result<Option<Outcome>, Abort> {
+    let mut simulation = Simulation::start(engine, header, Keep::All)?;
+    let mut tally = Tally::for_plan(&header.plan);
+    let mut meter = Meter::new(&header.plan.scenario);
+    let mut logged = LoggedLines::default();
+
+    // A bug of a library must not hide one of the user that comes later.
+    let is_wanted = |breach: &Breach| breach.library_bug().is_none();
+    let mut lookout = Lookout::new(&header.plan.scenario, &is_wanted);
+    let mut early_end = None;
+    while early_end.is_none()
+        && simulation.step_with_log(|observed, lines| {
+            tally.observe_without_flush(observed);
+            meter.observe(observed);
+            logged.add(observed, lines);
+        })?
+    {
+        if interrupted.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+        if simulation.record().trace.has_outgrown(RUN_BYTES_MAX) {
+            simulation.forget_events();
+        }
+        if may_end_early {
+            early_end = lookout.check(&mut simulation);
+        }
+    }
+
+    let outcome = match &early_end {
+        Some(end) => shortened_outcome(&mut simulation, header, tally, &end.rulings),
+        None => final_outcome(&simulation, header, tally, meter),
+    };
+    let run = RecordedRun { trace: simulation.record().trace.clone(), logged };
+    recorded_runs.offer(&run, outcome.seed, &outcome.broken, early_end.is_none());
+    Ok(Some(outcome))
+}
+
+/// Ends a run early, and returns its outcome. A part of a run has no measurement, and meets no expectation.
+fn shortened_outcome<E: Engine<Turn>>(
+    simulation: &mut Simulation<E>,
+    header: &Header,
+    mut tally: Tally,
+    rulings: &[Ruling],
+) -> Outcome {
+    simulation.end_early();
+    let record = simulation.record();
+    let mut script = ScriptResults::of(simulation);
+    script.expectations.results.clear();
+
+    tally.conclude(&header.plan, &record.checkers, rulings, Some(&script));
+    tally.mark_shortened(header.plan.seed, record.trace.events());
+    Outcome { tally, ..Outcome::from_rulings(header, record, rulings, Some(&[])) }
 }
 
 /// Returns the outcome of a run that has ended.

@@ -328,6 +328,20 @@ impl Scope {
         self.items.retain(|_, items| !items.is_empty());
     }
 
+    /// Keeps only the counts of the faults and checks of a run that has ended early. It cannot say why one is missing.
+    #[cfg(not(target_family = "wasm"))]
+    pub(crate) fn forget_absences(&mut self) {
+        self.no_faults = None;
+        self.caused_otherwise.clear();
+        let topics =
+            [Topic::Fault, Topic::Rate, Topic::Step, Topic::Property, Topic::LogRule, Topic::Reached, Topic::Move];
+        for (_, items) in self.items.iter_mut().filter(|(topic, _)| topics.contains(topic)) {
+            for item in items.values_mut().filter(|item| item.count == 0) {
+                *item = Item::counted(0);
+            }
+        }
+    }
+
     /// Applies a mask to each text that can quote a program.
     #[cfg(not(target_family = "wasm"))]
     pub(crate) fn mask_quotes(&mut self, mask: impl Fn(&str) -> String) {

@@ -42,7 +42,7 @@ mod variables;
 pub use ledger_writer::record_search_without_program;
 pub use observer::Observer;
 pub use stopwatch::{Stopwatch, TimeSpent};
-pub use subject::{About, FiredProbes, Inputs, OPEN_SEED_COUNT, Probes, Searchable, Worker};
+pub use subject::{About, FiredProbes, Inputs, OPEN_SEED_COUNT, Probes, RunMode, Searchable, Worker};
 pub use summary::{Conclusion, Stop, Summary};
 
 use crate::error::{Error, wrong};
@@ -84,6 +84,7 @@ struct Settings {
     budget: Option<Duration>,
     fail_fast: bool,
     twice: bool,
+    runs_to_end: bool,
     ledger: Option<PathBuf>,
 }
 
@@ -108,6 +109,17 @@ impl Settings {
             self.shard = Some(shard::of_this_process(&self.seeds, &mut std::io::stderr()));
         }
         Ok(())
+    }
+
+    /// A single seed runs to its end, because it is the way to see a whole run.
+    fn run_mode(&self) -> RunMode {
+        if self.twice {
+            RunMode::Twice
+        } else if self.runs_to_end || self.seeds.end.saturating_sub(self.seeds.start) == 1 {
+            RunMode::ToEnd
+        } else {
+            RunMode::UntilViolation
+        }
     }
 
     /// Checks the settings, and copies them into the description that reports and the ledger get.
@@ -158,6 +170,13 @@ impl<'a> Search<'a> {
     /// Starts no seed after a failure. An inconclusive seed does not stop the search.
     pub fn fail_fast(mut self) -> Self {
         self.settings.fail_fast = true;
+        self
+    }
+
+    /// Runs each seed to its end. By default, a run of servers ends soon after a violation that no later event can
+    /// change, so it lacks later failures.
+    pub fn run_to_end(mut self) -> Self {
+        self.settings.runs_to_end = true;
         self
     }
 
@@ -265,7 +284,7 @@ impl<'a> Search<'a> {
             forecast: subject.forecast.as_ref(),
         };
         collector.report_forecast(0);
-        let create_worker = || bug::catch_in(None, || (subject.create_worker)(settings.twice));
+        let create_worker = || bug::catch_in(None, || (subject.create_worker)(settings.run_mode()));
 
         // The first round. A hunt takes only a range, so this one runs over the indexes of the retried seeds.
         let mut result = Ok(());

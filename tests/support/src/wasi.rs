@@ -3,6 +3,8 @@
 //! The snippets use fixed addresses: 0 has an `iovec`, 8 and 16 receive results, 100 has a path, 200 and 300 have data,
 //! and 1024 and 2048 are the input and the output of `poll_oneoff`. Descriptor 3 is the preopened folder.
 
+use std::fmt::Write;
+
 /// The imports of all programs, and two functions: one prints some bytes of the memory, the other sleeps.
 pub const HEAD: &str = r#"
 (import "wasi_snapshot_preview1" "clock_time_get" (func $clock (param i32 i64 i32) (result i32)))
@@ -60,6 +62,28 @@ pub fn with_file(path: &str, oflags: u32, then: &str) -> String {
             {then})"#,
         path.len()
     )
+}
+
+/// The lines of a program, each with its time in milliseconds.
+pub type Script<'a> = &'a [(u64, &'a str)];
+
+/// Returns a program that prints a script, and then runs `end`.
+///
+/// # Panics
+/// If the text has a mistake.
+#[must_use]
+pub fn printer(script: Script<'_>, end: &str) -> Vec<u8> {
+    let mut data = String::new();
+    let mut body = String::new();
+    let mut now = 0;
+    for (address, (at, line)) in (4096..).step_by(256).zip(script) {
+        let escaped = line.replace('"', "\\22");
+        write!(data, r#"(data (i32.const {address}) "{escaped}\0a")"#).unwrap();
+        write!(body, "(call $sleep (i64.const {}))", (at - now) * 1_000_000).unwrap();
+        write!(body, "(call $print (i32.const {address}) (i32.const {}))", line.len() + 1).unwrap();
+        now = *at;
+    }
+    module(&format!(r#"{data} (func (export "_start") {body} {end})"#))
 }
 
 /// A server that cannot restart. It creates `wal`, writes to it without a sync, prints a line, and waits. If the file

@@ -12,6 +12,7 @@
 //! alone, by the rules that need no other node.
 
 use super::groups::{FactGroup, NO_OVERRIDE};
+use super::step::lives;
 use super::{JudgedFacts, RaftFacts, clues, source, twins};
 use crate::ruling::add_ruling;
 use crate::{Breach, Caveat, Ruling, Sight, Status, durable_state_monotonic, notes};
@@ -144,6 +145,21 @@ impl<'a> FactCoverage<'a> {
             None
         }
     }
+}
+
+/// Whether the rules that judge a group will stay the same while its nodes run on.
+///
+/// Only a tap promises each kind of fact, and prints no unreadable one. A member that has not started yet can bring a
+/// log from before the run, or lack a tap. The first file of a server switches the rules of durability on.
+pub(super) fn are_rules_fixed(facts: &RaftFacts, group: &FactGroup<'_>) -> bool {
+    let started_ids = BTreeSet::from_iter(lives(&group.steps).map(|life| life.id));
+    let is_unsynced = |machine| facts.servers.as_ref().is_some_and(|servers| servers.unsynced.contains(&machine));
+    let has_known_store = |machine| is_unsynced(machine) || facts.machines.history(machine).writes_files;
+
+    group.is_judged_together()
+        && group.rescues.is_empty()
+        && started_ids.len() == group.nodes.len()
+        && lives(&group.steps).all(|life| life.start.is_tap && has_known_store(life.machine))
 }
 
 /// Judges a Raft group, and adds its rulings to `result`.

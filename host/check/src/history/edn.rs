@@ -39,6 +39,8 @@ pub struct Recorded {
     left_out: LeftOut,
     pub(super) has_versions: bool,
     pub(super) collections: Collections,
+    /// The time of the first request without any result.
+    pub(crate) first_open_request: Option<u64>,
 }
 
 impl Recorded {
@@ -52,6 +54,11 @@ impl Recorded {
     #[must_use]
     pub fn left_out(&self) -> &LeftOut {
         &self.left_out
+    }
+
+    /// Whether a key is a set, a list, a queue or a lock.
+    pub(crate) fn has_collections(&self) -> bool {
+        !self.collections.models.is_empty()
     }
 
     /// Returns the first value of the key of an operation, if its model has one.
@@ -236,8 +243,20 @@ fn build(parsed: entry::Entries<'_>, is_ours: bool, order: Order, trust: Trust<'
     }
 
     let initial = if is_ours || has_versions { Initial::Absent } else { Initial::Unknown };
-    let mut recorded =
-        Recorded { history, failed, lines, is_ours, initial, order, ignored, left_out, has_versions, collections };
+    let first_open_request = pairs.iter().find(|pair| pair.ended.is_none()).map(|pair| pair.asked as u64 + 1);
+    let mut recorded = Recorded {
+        history,
+        failed,
+        lines,
+        is_ours,
+        initial,
+        order,
+        ignored,
+        left_out,
+        has_versions,
+        collections,
+        first_open_request,
+    };
     if let Some(initial) = common_fixed_initial(&recorded) {
         recorded.initial = initial;
     }

@@ -19,7 +19,7 @@ use crate::history::{Answer, Call, History, Operation, edn, shown, stale};
 use crate::linearizability::{count_answers, wrong_answer_breach};
 use crate::{Breach, Contradiction, LINEARIZABILITY, Missing, Ruling, Status};
 use raftbox_event::units::seconds;
-use raftbox_event::{Micros, printable};
+use raftbox_event::{EventNumber, Micros, printable};
 use raftbox_observe::EventRef;
 use raftbox_observe::log_line::LogLine;
 use std::borrow::Cow;
@@ -165,7 +165,7 @@ impl PrintedHistory {
         };
 
         let unfiltered = self.remove_allowed_stale_reads(&mut recorded.history, some_may_lag);
-        let Judgement { checked, mut inconclusive_reason, .. } = if clients.write_only_new_values {
+        let Judgement { checked, mut inconclusive_reason, assumes_no_old_data, .. } = if clients.write_only_new_values {
             recorded.judge_without_old_data()
         } else {
             recorded.judge(None, Options::default(), &|| false)
@@ -195,12 +195,21 @@ impl PrintedHistory {
             },
         };
 
+        // The user's own client can still print an unreadable entry. A collection is judged as a whole, and so are
+        // stale reads. A later violation that needs no assumption replaces one that does.
+        let has_collections = recorded.has_collections();
+        let is_violation_final =
+            clients.has_built_in && !has_collections && self.final_reads_after.is_none() && !assumes_no_old_data;
+
         Some(JudgedHistory {
             ruling: Ruling::new(LINEARIZABILITY, status).after_examining(count_answers(history)),
             operations: self.with_event_numbers(unfiltered.as_ref().unwrap_or(&history.operations)),
             failed: self.with_event_numbers(recorded.failed()),
             contradiction,
             may_have_forgotten_owner: false,
+            has_collections,
+            is_violation_final,
+            first_open_request: recorded.first_open_request.map(|line| self.event_of_line_or_last(line).number()),
         })
     }
 
@@ -346,6 +355,12 @@ pub struct JudgedHistory {
     pub contradiction: Option<Contradiction>,
     /// Whether a wrong guess can have left a lock to an owner that the client never releases.
     pub(super) may_have_forgotten_owner: bool,
+    /// Whether it has a set, a list, a queue or a lock.
+    pub(super) has_collections: bool,
+    /// Whether later requests leave its violation as it is.
+    pub(super) is_violation_final: bool,
+    /// The event of the first request that has no result yet, not even an unknown one.
+    pub(super) first_open_request: Option<EventNumber>,
 }
 
 impl JudgedHistory {
@@ -357,6 +372,9 @@ impl JudgedHistory {
             failed: Vec::new(),
             contradiction: None,
             may_have_forgotten_owner: false,
+            has_collections: false,
+            is_violation_final: false,
+            first_open_request: None,
         }
     }
 }

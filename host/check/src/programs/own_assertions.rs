@@ -50,6 +50,10 @@ impl OwnAssertions {
         }
     }
 
+    pub(super) fn has_failed(&self) -> bool {
+        self.first_breach.is_some()
+    }
+
     /// Programs whose assertions never ran get no ruling.
     pub(super) fn ruling(&self) -> Option<Ruling> {
         // An `Unreachable` assertion holds without a report.

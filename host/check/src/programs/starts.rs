@@ -87,6 +87,12 @@ impl Starts {
         Some(format!("[setup] ended at {ended}, after the fault window of {}; raise `for`", seconds(faults_end)))
     }
 
+    /// Whether the end of the run can still turn one of the exits so far into a violation.
+    pub(super) fn may_blame_past_exit(&self, settle_window: Option<&Range<Micros>>) -> bool {
+        let mut last_exits = self.exits.values().filter_map(|exits| exits.last());
+        last_exits.any(|exit| settle_window.is_none_or(|window| !leaves_time_to_settle(exit.at, window)))
+    }
+
     /// Ends the run at the time `end`. Returns a violation for each server that does not stay up.
     pub(super) fn take_crash_loops(&mut self, settle_window: Option<&Range<Micros>>, end: Micros) -> Vec<Breach> {
         let mut breaches = Vec::new();

@@ -213,6 +213,14 @@ pub(super) struct Samples {
     pub(super) turns: Vec<(NodeId, [EventNumber; 2])>,
 }
 
+/// Whether a failure is harm that a client has seen, or leaves that undecided.
+fn concerns_clients(failure: &Failure) -> bool {
+    match &failure.breach {
+        Some(breach) => is_harm(breach),
+        None => is_seen_by_clients(&failure.property),
+    }
+}
+
 impl FailureAccount {
     /// Returns a copy in which `mask` has replaced each text that can quote a program. The commands stay as they are.
     #[must_use]
@@ -330,11 +338,7 @@ impl FailureAccount {
         if let Some(harm) = Self::harm_of(&self.breach, failures) {
             self.end_with(harm);
         }
-        let concerns_clients = |failure: &&Failure| match &failure.breach {
-            Some(breach) => is_harm(breach),
-            None => is_seen_by_clients(&failure.property),
-        };
-        self.harm = Some(match failures.iter().find(concerns_clients) {
+        self.harm = Some(match failures.iter().find(|failure| concerns_clients(failure)) {
             Some(Failure { breach: Some(earlier), .. }) if earlier.event < self.breach.event => {
                 format!("not known, because {} has failed before", earlier.property)
             }
@@ -344,6 +348,13 @@ impl FailureAccount {
             Some(Failure { property, .. }) => format!("not known, because {property} is undecided"),
             None => "no client saw any in this run".into(),
         });
+    }
+
+    /// Says that a search has ended its run early. The rest of that run can have the harm that these `failures` lack.
+    pub fn note_early_end(&mut self, failures: &[Failure]) {
+        if self.harm.is_some() && !failures.iter().any(concerns_clients) {
+            self.harm = Some("not known: the search ended this run early, and the seed alone runs on".into());
+        }
     }
 
     /// Adds the result of its seed with the rules of ext4 for file names. `failures` are those of that run.

@@ -179,14 +179,19 @@ impl Record {
     #[must_use]
     pub fn rulings(&self) -> Vec<Ruling> {
         let mut rulings = self.checkers.rulings();
-        for ruling in &mut rulings {
+        self.add_trap_reasons(&mut rulings);
+        rulings
+    }
+
+    /// Adds the reason of each trap to the rulings of its checkers.
+    pub fn add_trap_reasons(&self, rulings: &mut [Ruling]) {
+        for ruling in rulings {
             if let Status::Violated(breach) = &mut ruling.status
                 && let Some(reason) = self.trap_reason(breach)
             {
                 breach.add_trap_reason(&reason);
             }
         }
-        rulings
     }
 
     fn trap_reason(&self, breach: &Breach) -> Option<String> {

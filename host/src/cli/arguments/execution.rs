@@ -27,6 +27,9 @@ pub(crate) struct Execution {
     /// Stop after the first failure; seeds that already run are finished. An inconclusive seed does not stop the search
     #[arg(long, help_heading = "Execution")]
     pub(crate) fail_fast: bool,
+    /// Run each seed to its end. By default, a search ends a run of servers soon after a certain violation
+    #[arg(long, help_heading = "Execution")]
+    pub(crate) run_to_end: bool,
     /// Run each seed twice, and fail if the events, the output or the memory differ
     #[arg(long, help_heading = "Execution")]
     pub(crate) twice: bool,

@@ -58,7 +58,8 @@ pub(crate) fn run(
     };
 
     built.check_settings(header.plan.seed)?;
-    let watch = Watch::new(nodes.guests(), &header, &args.output, environment, out).named(&built.name);
+    let watch =
+        Watch::new(nodes.guests(), &header, &args.output, environment, out).named(&built.name).recording_for(nodes);
     let mut report = watch.run(nodes.engine_on(&disk)?, &identity, events_to_keep(args))?;
 
     // A link only repeats a run, so a fault or a check that never happened does not prevent a pass.

@@ -59,7 +59,8 @@ pub(crate) fn run(
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     // Refuse wrong flags before the build, which can take minutes.
-    let execution = &seeds::prepare(request.execution, request.seeds.as_ref().unwrap_or(&PLACEHOLDER_SEEDS), err);
+    let prepared = seeds::prepare(request.execution, request.seeds.as_ref().unwrap_or(&PLACEHOLDER_SEEDS), err);
+    let execution = &Execution { run_to_end: request.needs_whole_runs(), ..prepared };
     let measuring = &request.measuring.for_shard(execution.shard());
     if let Some(comparison) = request.comparison {
         request.check_comparison()?;

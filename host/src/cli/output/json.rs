@@ -237,6 +237,9 @@ pub(crate) struct Search {
     seeds: u64,
     /// The number of seeds that failed.
     failed: usize,
+    /// The number of failing seeds whose runs the search has ended early, if there are any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    shortened: Option<usize>,
     /// The number of seeds that this shard had to run.
     wanted: u64,
     /// `null`, or why not all seeds ran: `interrupted`, `budget`, `fail-fast`, `error`, `unread` (a closed pipe), or
@@ -298,6 +301,7 @@ pub(crate) fn search(summary: &Summary, accounts: &[SeedAccount]) -> Value {
         scope: Scope::of(&summary.scope()),
         seeds: summary.seeds,
         failed: summary.failed.len(),
+        shortened: Some(tally.shortened.len()).filter(|count| *count > 0),
         wanted: summary.wanted,
         stopped: summary.stopped,
         causes: summary.causes().into_iter().map(|cause| group_json(cause, about)).collect(),

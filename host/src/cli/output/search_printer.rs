@@ -117,7 +117,7 @@ impl<'a> SearchPrinter<'a> {
     }
 
     /// Says how many seeds ran, and with which result.
-    fn describe_result(&self, summary: &Summary) -> String {
+    pub(crate) fn describe_result(&self, summary: &Summary) -> String {
         let seeds = format_seed_count(summary.seeds);
         let has_no_result = summary.conclusion() == Conclusion::NoResult;
         let scope = summary.scope();

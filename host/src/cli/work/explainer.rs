@@ -3,7 +3,7 @@
 //! The *account* of a violation (a [`Breach`]) lists the few events that led to it. Failures in the same *group*
 //! differ only in details, so one example of each group becomes a [`Case`]. The [`Explainer`] treats it in two phases:
 //!
-//! 1. It runs the failing *plan*, the scenario with its seed, once or twice more, and builds the account.
+//! 1. It builds the account. For that, it can repeat the start of the failing *plan*, the scenario with its seed.
 //! 2. It runs *trials*: many changed plans, which show the faults that the failure needs. With `--likelihood`, they
 //!    also show the events between which the failure became certain.
 //!
@@ -47,6 +47,8 @@ pub(crate) struct Case<'a> {
     pub(crate) breach: &'a Breach,
     /// All failures of its run.
     failures: &'a [Failure],
+    /// The number of events of that run, if a search has ended it early.
+    shortened_to: Option<u64>,
     wants_likelihood: bool,
 }
 
@@ -64,7 +66,7 @@ pub(crate) fn cases_of_run<'a>(header: &Header, failures: &'a [Failure], questio
     let mut cases = Vec::new();
     for breach in examples::to_explain_in_run(&header.plan.scenario, failures) {
         let wants_likelihood = questions.likelihood && cases.is_empty();
-        cases.push(Case { header: header.clone(), breach, failures, wants_likelihood });
+        cases.push(Case { header: header.clone(), breach, failures, shortened_to: None, wants_likelihood });
     }
     cases
 }
@@ -75,7 +77,9 @@ pub(crate) fn cases_of_search<'a>(built: &Built, summary: &'a Summary, questions
     let mut cases = Vec::new();
     for (seed, breach) in examples::to_explain(summary, likelihood_seed) {
         let wants_likelihood = likelihood_seed == Some(seed) && cases.is_empty();
-        cases.push(Case { header: built.header(seed), breach, failures: &summary.failed[&seed], wants_likelihood });
+        let failures = &summary.failed[&seed];
+        let shortened_to = summary.tally.shortened.get(&seed).copied();
+        cases.push(Case { header: built.header(seed), breach, failures, shortened_to, wants_likelihood });
     }
     cases
 }
@@ -115,8 +119,9 @@ impl<'a> Explainer<'a> {
         header: Header,
         breach: &Breach,
         failures: &[Failure],
+        shortened_to: Option<u64>,
     ) -> Result<Option<SeedAccount>, Error> {
-        let case = Case { header, breach, failures, wants_likelihood: false };
+        let case = Case { header, breach, failures, shortened_to, wants_likelihood: false };
         Ok(self.explain_cases(&[case], &mut io::sink())?.pop())
     }
 
@@ -136,10 +141,11 @@ impl<'a> Explainer<'a> {
 
     /// Returns the account of a case, without its trials. Returns `None` if the work has ended early.
     pub(crate) fn build_account(&mut self, case: &Case<'_>) -> Result<Option<SeedAccount>, Error> {
-        let Case { header, breach, failures, .. } = case;
+        let Case { header, breach, failures, shortened_to, .. } = case;
         let _progress = self.environment.show_progress(&format!("explaining seed {}", header.plan.seed));
         let grace = (!self.has_built_account).then(|| self.deadline.grace());
-        let account = self.nodes.account(header, breach, failures, self.environment, self.deadline.stop_flag())?;
+        let account =
+            self.nodes.account(header, breach, failures, *shortened_to, self.environment, self.deadline.stop_flag())?;
         drop(grace);
         self.has_built_account = true;
         self.is_out_of_budget |= account.is_none() && interrupts::received().is_none();
@@ -193,11 +199,13 @@ impl<'a> Explainer<'a> {
         let stop = self.deadline.stop_flag();
 
         // First try without the suspected faults. Then try without the legal but rare behaviours of the machine that
-        // the seed has chosen.
-        let progress = self.environment.show_progress(&format!("trying seed {} with fewer faults", header.plan.seed));
-        let needed_faults = self.nodes.try_suspects(header, &seed_account.account, self.threads, stop)?;
-        seed_account.account.needed = self.nodes.try_usual_choices(header, needed_faults, stop)?;
-        drop(progress);
+        // the seed has chosen. Each trial of an endless loop would pay for that loop again.
+        if !breach.is_endless_loop() {
+            let _progress =
+                self.environment.show_progress(&format!("trying seed {} with fewer faults", header.plan.seed));
+            let needed_faults = self.nodes.try_suspects(header, &seed_account.account, self.threads, stop)?;
+            seed_account.account.needed = self.nodes.try_usual_choices(header, needed_faults, stop)?;
+        }
 
         if case.wants_likelihood {
             let wait = self.environment.show_progress("measuring the likelihood");

@@ -23,14 +23,13 @@ fn file(environment: &Environment) -> Option<PathBuf> {
     Some(environment.cache.as_ref()?.join(format!("failure-{}-events.memo", folder_hash())))
 }
 
-/// Runs a failing plan up to its failure, and keeps those events. If that does not work, `replay` compares nothing.
+/// Keeps the events of a failing plan up to its failure. If that does not work, `replay` compares nothing.
 pub(crate) fn keep(nodes: &Nodes, header: &Header, failure: &Failure, environment: &Environment) {
     let (Some(file), Some(last_event)) = (file(environment), failure.event) else { return };
-    let is_interrupted = || interrupts::received().is_some();
-    if let Ok(record) = nodes.run_until(header, &|trace| trace.events() > last_event || is_interrupted())
-        && !is_interrupted()
-    {
-        cache::keep(&file, &RunFile::of(header.clone(), &record.trace).write());
+    let last_event = EventNumber::new(last_event);
+    let _progress = environment.show_progress(&format!("saving the events of seed {}", header.plan.seed));
+    if let Ok(Some(run)) = nodes.run_up_to(header, last_event, last_event, interrupts::stop_flag()) {
+        cache::keep(&file, &RunFile::of(header.clone(), &run.trace).write());
     }
 }
 

@@ -3,6 +3,7 @@
 //! The library calls [`Progress`] as its [`Observer`]. A search stops early after Ctrl-C, if nobody reads its results,
 //! or if the rest of its budget is needed to explain a failure.
 
+use super::findings::Findings;
 use crate::Summary;
 use crate::cli::arguments::execution::Execution;
 use crate::cli::deadline::share_for_explaining;
@@ -34,6 +35,7 @@ pub(crate) struct Progress<'a, 'b> {
     /// Whether `handle_wait` has run.
     has_handled_wait: bool,
     cost_note: Option<CostNote>,
+    findings: Findings,
     pub(crate) execution: &'a Execution,
     pub(crate) out: &'a mut DeferredErrors<'b>,
     pub(crate) err: &'a mut dyn Write,
@@ -54,6 +56,7 @@ impl<'a, 'b> Progress<'a, 'b> {
             wait: if has_lines { Wait::with_lines("searching") } else { Wait::without_lines() },
             has_handled_wait: false,
             cost_note: printer.seed_length.map(CostNote::new),
+            findings: Findings::default(),
             execution,
             out,
             err,
@@ -76,11 +79,23 @@ impl Observer for Progress<'_, '_> {
         }
     }
 
+    fn find(&mut self, seed: u64, failures: &[Failure]) {
+        if !self.printer.shows_run {
+            self.findings.add(seed, failures, self.printer.about);
+        }
+    }
+
     fn fail(&mut self, seed: u64, failures: &[Failure], _is_new: bool) {
+        if !self.printer.reports.is_brief() {
+            self.findings.drop_seed(seed);
+        }
         drop(self.bar.suspend(|| search::print_failed_seed(self.printer, seed, failures, self.out)));
     }
 
     fn poll(&mut self, summary: &Summary, has_waited: bool) -> Option<Stop> {
+        for line in self.findings.take_due(summary.wall) {
+            self.bar.suspend(|| drop(writeln!(self.err, "{line}")));
+        }
         self.show_progress(summary);
 
         // A single seed can have run before the search began. If Ctrl-C came while its failure was being explained, the

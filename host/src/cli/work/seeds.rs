@@ -3,6 +3,7 @@
 //! [`Execution`] has the flags that all searching commands share. A *shard* is one machine's part of the seeds. A
 //! *ledger* is a file with the result of each seed, from which a later search continues.
 
+use super::findings;
 use super::progress::Progress;
 use crate::cli::arguments::execution::Execution;
 use crate::cli::output::cover::CoverFile;
@@ -53,6 +54,9 @@ pub(crate) fn search(
     if execution.twice {
         search = search.twice();
     }
+    if execution.run_to_end {
+        search = search.run_to_end();
+    }
     if execution.fail_fast {
         search = search.fail_fast();
     }
@@ -69,5 +73,8 @@ pub(crate) fn search(
     drop(progress);
 
     let (summary, errors) = result?;
+    if let Some(line) = findings::line_of_search(printer, &summary) {
+        drop(writeln!(err, "{line}"));
+    }
     Ok((summary, files::all_written(errors.into_iter().map(Err))))
 }

@@ -4,6 +4,7 @@
 //! which it needs. Both take time, so the parts of the text that are ready are printed before them.
 
 use super::explainer::{Explainer, cases_of_run};
+use super::findings;
 use super::watch::Watch;
 use crate::Error;
 use crate::cli::arguments::output_options::OutputOptions;
@@ -17,7 +18,9 @@ use crate::cluster::Built;
 use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
 use raftbox_tools::hunt::Outcome;
+use raftbox_tools::hunt::groups::Tested;
 use std::io::{self, Write};
+use std::time::Duration;
 
 /// The only seed of a search, after the user has seen its run.
 pub(crate) struct PrintedRun {
@@ -42,7 +45,9 @@ pub(crate) fn run_and_print_seed(
     // A quiet run prints its story only if it fails, so that text waits in a buffer.
     let mut buffered_story = Vec::new();
     let story_out: &mut dyn Write = if is_quiet { &mut buffered_story } else { &mut *out };
-    let watch = Watch::new(built.nodes.guests(), header, output, explainer.environment, story_out).named(&built.name);
+    let watch = Watch::new(built.nodes.guests(), header, output, explainer.environment, story_out)
+        .named(&built.name)
+        .recording_for(&built.nodes);
     let mut report = watch.run(explainer.nodes.engine()?, &header.bytes(), Keep::Nothing)?;
     report.require_scope_of(built);
     if !report.is_pass() {
@@ -85,6 +90,16 @@ pub(crate) fn explain(
     }
 
     let wants_accounts = output.has_account() || is_for_file || questions.likelihood;
+    // Only the verbose text has the failures before their accounts are built.
+    let plan = &report.header.plan;
+    let elapsed = Duration::from_micros(report.wall_us);
+    if wants_accounts
+        && (output.is_brief() || output.format.is_json())
+        && let Some(line) = findings::line_of_run(plan.seed, &report.failures(), Tested::of(&plan.scenario), elapsed)
+    {
+        drop(writeln!(explainer.err, "{line}"));
+    }
+
     if output.is_brief() {
         let questions = if wants_accounts { Some(questions) } else { None };
         return explain_briefly(report, built, questions, explainer, out);

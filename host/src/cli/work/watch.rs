@@ -28,6 +28,7 @@ use raftbox_sim::engine::{Engine, Node as _};
 use raftbox_sim::scheduler::script::Remark;
 use raftbox_sim::simulation::{self, Record, Simulation};
 use raftbox_sim::world::turn::{LogLine, Turn};
+use raftbox_tools::hunt::recorded_runs::{LoggedLines, RUN_BYTES_MAX, RecordedRun, RecordedRuns};
 use raftbox_tools::hunt::tally::{ScriptResults, Tally};
 use raftbox_tools::run_file::{Body, RunFile};
 use raftbox_tools::search::Stopwatch;
@@ -78,6 +79,8 @@ pub(crate) struct Watch<'a, 'h> {
     states: Vec<NodeState>,
     /// The first failed write. The callback for events cannot return an error, so it waits here.
     write_error: Option<io::Error>,
+    /// Gets the events of a run of programs, for the explanation of its failures.
+    recorded_runs: Option<&'a RecordedRuns>,
 }
 
 impl<'a, 'h> Watch<'a, 'h> {
@@ -118,6 +121,7 @@ impl<'a, 'h> Watch<'a, 'h> {
             has_own_guest: guests.is_some_and(Guests::has_user_guest),
             states: Vec::new(),
             write_error: None,
+            recorded_runs: None,
         }
     }
 
@@ -125,6 +129,11 @@ impl<'a, 'h> Watch<'a, 'h> {
     /// nothing.
     pub(crate) fn named(self, name: &str) -> Self {
         if name.is_empty() { self } else { Self { name: name.to_owned(), ..self } }
+    }
+
+    /// Leaves the events of the run with these nodes, so that an account need not repeat it.
+    pub(crate) fn recording_for(self, nodes: &'a Nodes) -> Self {
+        Self { recorded_runs: nodes.recorded_runs(), ..self }
     }
 
     /// Prints a whole run, from its title to its end.
@@ -164,13 +173,22 @@ impl<'a, 'h> Watch<'a, 'h> {
         keep: Keep,
     ) -> Result<FinishedRun, Error> {
         let mut formatter = Text::new(datagram_describer(&*engine)?);
+        let keeps_only_for_accounts = keep == Keep::Nothing && self.recorded_runs.is_some();
+        let keep = if keeps_only_for_accounts { Keep::All } else { keep };
         let mut simulation = Simulation::start_as(Rc::clone(&engine), self.header, identity, keep)?;
+        let mut logged = LoggedLines::default();
 
         // The author of a guest gets the state of the node that caused the first violation.
         let mut awaits_violation = self.has_own_guest;
         let mut violation_point = None;
         loop {
-            match simulation.step_with_log(|observed, lines| self.observe(observed, lines, &mut formatter)) {
+            let step_result = simulation.step_with_log(|observed, lines| {
+                if self.recorded_runs.is_some() {
+                    logged.add(observed, lines);
+                }
+                self.observe(observed, lines, &mut formatter);
+            });
+            match step_result {
                 Ok(true) => {}
                 Ok(false) => break,
                 Err(abort) => {
@@ -191,7 +209,17 @@ impl<'a, 'h> Watch<'a, 'h> {
                     violation_point = InspectionPoint::of_violation(&mut simulation, self.summary.steps);
                 }
             }
+            if keeps_only_for_accounts && simulation.record().trace.has_outgrown(RUN_BYTES_MAX) {
+                simulation.forget_events();
+            }
             self.take_write_error()?;
+        }
+
+        if let Some(runs) = self.recorded_runs {
+            runs.keep_single(RecordedRun { trace: simulation.record().trace.clone(), logged });
+        }
+        if keeps_only_for_accounts {
+            simulation.forget_events();
         }
 
         let turns = simulation.world().turns();

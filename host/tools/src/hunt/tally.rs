@@ -67,6 +67,8 @@ pub struct Tally {
     pub recorded: Scope,
     /// For a cluster: the measurement of each seed.
     pub measurements: BTreeMap<u64, Measurement>,
+    /// The seeds whose runs a search has ended soon after a violation, each with its number of events.
+    pub shortened: BTreeMap<u64, u64>,
 }
 
 /// The results of the steps of a live run. A replay performs no steps.
@@ -115,6 +117,9 @@ pub(crate) struct StoredTally {
     scope: Scope,
     #[serde(skip_serializing_if = "Option::is_none")]
     measured: Option<Measurement>,
+    /// The number of events, if the run was ended early.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    shortened: Option<u64>,
 }
 
 /// Counts without most of their names: first those of a [`List`] in its order, and then the others by name.
@@ -145,6 +150,7 @@ impl StoredTally {
             runs: 1,
             recorded: self.scope,
             measurements: self.measured.clone().map(|measurement| (seed, measurement)).into_iter().collect(),
+            shortened: self.shortened.map(|events| (seed, events)).into_iter().collect(),
             ..Tally::default()
         }
     }
@@ -219,6 +225,7 @@ impl Tally {
             properties: self.properties.clone().into_iter().collect(),
             ignored: self.ignored.clone().into_iter().collect(),
             measured: self.measurements.values().next().cloned(),
+            shortened: self.shortened.values().next().copied(),
         })
     }
 
@@ -294,6 +301,13 @@ impl Tally {
         self.recorded.add_expectations(&script.expectations);
     }
 
+    /// Notes that the concluded run has ended early. Whatever it lacks, the whole run may have.
+    pub(super) fn mark_shortened(&mut self, seed: u64, events: u64) {
+        self.shortened.insert(seed, events);
+        self.ignored.clear();
+        self.recorded.forget_absences();
+    }
+
     /// Returns the scope of the runs.
     #[must_use]
     pub fn scope(&self) -> Scope {
@@ -350,6 +364,7 @@ impl Tally {
         self.recorded.merge(&other.recorded);
         self.coverage.merge(&other.coverage);
         self.measurements.extend(other.measurements.clone());
+        self.shortened.extend(&other.shortened);
         merge_counts(&mut self.drawn, &other.drawn);
         merge_counts(&mut self.befell, &other.befell);
         merge_counts(&mut self.reached, &other.reached);

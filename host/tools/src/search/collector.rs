@@ -129,6 +129,10 @@ impl<I: Iterator<Item = u64>> Collector<'_, I> {
         // The other threads are in the middle of their seeds.
         self.report_forecast(self.summary.seeds + self.thread_count.saturating_sub(1));
 
+        if !outcome.is_well() {
+            self.observer.find(outcome.seed, &outcome.broken);
+        }
+
         // Report each seed whose turn has come.
         self.held_back.insert(outcome.seed, outcome.broken);
         while let Some(&seed) = self.unreported_seeds.peek()

@@ -9,6 +9,9 @@ pub trait Observer {
     /// The search begins, with the results in its ledger and the number of seeds to run.
     fn begin(&mut self, _earlier_results: &Before, _seed_count: u64) {}
 
+    /// A seed has failed just now. Earlier seeds may still run.
+    fn find(&mut self, _seed: u64, _failures: &[Failure]) {}
+
     /// A seed has failed. Seeds arrive in the order in which they start, however long each one runs.
     fn fail(&mut self, seed: u64, failures: &[Failure], has_new_group: bool);
 

@@ -10,7 +10,8 @@
 use crate::compat::ledgers::SearchQuirks;
 use crate::hunt::groups::Tested;
 use crate::hunt::ledger::Before;
-use crate::hunt::{Outcome, judge_twice_until, judge_until};
+use crate::hunt::recorded_runs::RecordedRuns;
+use crate::hunt::{Outcome, judge_and_record, judge_twice_until, judge_until};
 use crate::masking::Secrets;
 use crate::measure::command_with_seed;
 use crate::scope::{KeptGoal, Scope};
@@ -31,8 +32,19 @@ pub const OPEN_SEED_COUNT: u64 = 1_000_000_000_000;
 /// Runs the seeds of one thread. It returns `None` for a seed that the user has ended.
 pub type Worker<'a> = Box<dyn FnMut(u64) -> Result<Option<Outcome>, Abort> + 'a>;
 
-/// Creates a worker. The argument says whether it runs each seed twice.
-type CreateWorker<'a> = Box<dyn Fn(bool) -> Result<Worker<'a>, Abort> + Sync + 'a>;
+/// The way in which a search runs each seed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RunMode {
+    /// Once. A cluster of programs ends soon after a certain violation.
+    UntilViolation,
+    /// Once, and to its end.
+    ToEnd,
+    /// Twice, and to its end. The runs must be equal.
+    Twice,
+}
+
+/// Creates a worker.
+type CreateWorker<'a> = Box<dyn Fn(RunMode) -> Result<Worker<'a>, Abort> + Sync + 'a>;
 
 /// Takes the text of a ledger. It fails with the number of an invalid line.
 type ReadLedger<'a> = Box<dyn Fn(&str) -> Result<Before, usize> + 'a>;
@@ -74,7 +86,7 @@ pub struct Searchable<'a> {
     pub inputs: Option<Box<dyn Inputs + 'a>>,
     /// Its probes, if the search counts lines.
     pub probes: Option<&'a dyn Probes>,
-    /// Creates the worker of a thread, which runs each seed twice or not.
+    /// Creates the worker of a thread.
     pub create_worker: CreateWorker<'a>,
     /// Receives the number of seeds that have started, and the number that will probably follow. The engine of programs
     /// uses them to choose its WebAssembly compiler.
@@ -89,7 +101,7 @@ impl<'a> Searchable<'a> {
     /// Takes the outcome of its only seed from a run that the caller has made. `None` says that the user has ended that
     /// run.
     pub fn reuse_outcome(&mut self, outcome: Option<Outcome>) {
-        self.create_worker = Box::new(move |_twice| {
+        self.create_worker = Box::new(move |_mode| {
             let outcome = outcome.clone();
             Ok(Box::new(move |_seed| Ok(outcome.clone())))
         });
@@ -100,23 +112,29 @@ impl<'a> Searchable<'a> {
     /// A *kept file* is a saved regression test, and its `kept_goal` is to judge a property in a certain situation.
     /// With such a goal, each outcome also says whether its run has reached that situation.
     ///
+    /// A cluster of programs has `recorded_runs`. Without them, each run goes to its end.
+    ///
     /// # Errors
     /// If `create_engine` fails.
     pub fn cluster_worker<E: Engine<Turn> + 'a>(
         create_engine: impl Fn() -> Result<Rc<E>, Abort>,
         header_for_seed: impl Fn(u64) -> Header + 'a,
         kept_goal: Option<&'a KeptGoal>,
-        twice: bool,
+        mode: RunMode,
+        recorded_runs: Option<&'a RecordedRuns>,
         interrupted: &'a AtomicBool,
     ) -> Result<Worker<'a>, Abort> {
         let engine = create_engine()?;
-        let second_engine = if twice { Some(create_engine()?) } else { None };
+        let second_engine = if mode == RunMode::Twice { Some(create_engine()?) } else { None };
 
         Ok(Box::new(move |seed| {
             let header = header_for_seed(seed);
-            let outcome = match &second_engine {
-                Some(second) => judge_twice_until(&[Rc::clone(&engine), Rc::clone(second)], &header, interrupted),
-                None => judge_until(Rc::clone(&engine), &header, interrupted),
+            let outcome = match (&second_engine, recorded_runs) {
+                (Some(second), _) => judge_twice_until(&[Rc::clone(&engine), Rc::clone(second)], &header, interrupted),
+                (None, Some(runs)) => {
+                    judge_and_record(Rc::clone(&engine), &header, mode == RunMode::UntilViolation, runs, interrupted)
+                }
+                (None, None) => judge_until(Rc::clone(&engine), &header, interrupted),
             };
             // An interrupt aborts a running program. That abort is no error, and the seed has no result.
             if interrupted.load(Ordering::Relaxed) {

@@ -71,7 +71,7 @@ impl WantedViolation {
         Self { property: Some(breach.property.to_string()), group, ..Self::default() }
     }
 
-    fn matches(&self, breach: &Breach) -> bool {
+    pub(crate) fn matches(&self, breach: &Breach) -> bool {
         self.property.as_ref().is_none_or(|property| *property == breach.property)
             && self.group.as_ref().is_none_or(|group| *group == GroupKey::of(breach))
             && !self.known.iter().any(|known| known.is(breach))
@@ -127,6 +127,26 @@ impl WantedViolation {
         }
         Ok(TrialEnd::Decided(self.earliest_in(simulation.record()).map(Box::new)))
     }
+
+    /// Continues a run beyond the deadline, until the violation is certain or the run ends.
+    fn run_until_confirmed<E: Engine<Turn>>(
+        &self,
+        simulation: &mut Simulation<E>,
+        header: &Header,
+        is_interrupted: IsDropped<'_>,
+    ) -> Result<TrialEnd, Abort> {
+        if header.plan.scenario.has_programs() {
+            #[cfg(not(target_family = "wasm"))]
+            {
+                let scenario = &header.plan.scenario;
+                let is_wanted = |breach: &Breach| self.matches(breach);
+                let certain = crate::early_end::run_until_certain(simulation, scenario, &is_wanted, is_interrupted)?;
+                let at_end = || if is_interrupted() { None } else { self.earliest_in(simulation.record()) };
+                return Ok(TrialEnd::Decided(certain.or_else(at_end).map(Box::new)));
+            }
+        }
+        Self { deadline: None, ..self.clone() }.run_until_found(simulation, is_interrupted)
+    }
 }
 
 /// Runs the plan of a header, and returns the wanted violation, or its harm if that is wanted too.
@@ -140,8 +160,7 @@ pub(crate) fn find_violation<E: Engine<Turn>>(
     let mut end = wanted.run_until_found(&mut simulation, is_interrupted)?;
     if matches!(end, TrialEnd::PastDeadline) && wanted.earliest_in(simulation.record()).is_some() {
         // The violation is only provisional: the rest of the run can still make the verdict inconclusive.
-        let without_deadline = WantedViolation { deadline: None, ..wanted.clone() };
-        end = without_deadline.run_until_found(&mut simulation, is_interrupted)?;
+        end = wanted.run_until_confirmed(&mut simulation, header, is_interrupted)?;
     }
     let Some(violation) = end.violation() else { return Ok(None) };
 

@@ -145,6 +145,12 @@ impl<'a> ClusterSearch<'a> {
         Ok(())
     }
 
+    /// Whether each run must go on after its first violation: for its harm, its measurements or its lines of code.
+    pub(crate) fn needs_whole_runs(&self) -> bool {
+        let is_measured = self.measuring.is_wanted() || self.comparison.is_some();
+        self.execution.run_to_end || self.harm_file.is_some() || is_measured || self.execution.cover.is_some()
+    }
+
     pub(crate) fn is_text(&self) -> bool {
         self.execution.reports.is_text()
     }
