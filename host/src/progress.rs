@@ -169,17 +169,26 @@ impl Phases {
     }
 
     fn end(&mut self, id: u64, now: Duration) {
-        // A phase without lines has shown something else, or the user has answered. So the silence begins anew.
-        if self.get(id).text.is_none() {
-            self.silent_since = now;
-            self.next_line_at = now + FIRST_PAUSE;
-        }
+        let has_lines = self.get(id).text.is_some();
+        let has_had_line = self.get(id).has_had_line;
         self.open.retain(|phase| phase.id != id);
+
+        let soon = now + FIRST_PAUSE;
+        if !has_lines {
+            // It has shown something else, or the user has answered. So the silence begins anew. But the lines of a
+            // long phase stay rare, such as those of a search that prints its failures.
+            let is_in_long_phase = self.open.last().is_some_and(|outer| outer.has_had_line);
+            self.silent_since = now;
+            self.next_line_at = if is_in_long_phase { self.next_line_at.max(soon) } else { soon };
+        } else if has_had_line {
+            self.next_line_at = self.next_line_at.min(soon);
+        }
     }
 
     /// Returns the text of a line, if one is due. It then counts as written.
     fn take_due_text(&mut self, now: Duration) -> Option<String> {
         let is_scheduled = now >= self.next_line_at;
+        let mut waiting_since = self.silent_since;
         let text = match self.open.last_mut() {
             None if is_scheduled => "working".to_owned(),
             None => return None,
@@ -190,12 +199,14 @@ impl Phases {
                 if !is_scheduled && !needs_first_line {
                     return None;
                 }
+                let text = phase.text.clone()?;
                 phase.has_had_line = true;
-                phase.text.clone()?
+                waiting_since = waiting_since.min(phase.began_at);
+                text
             }
         };
 
-        self.next_line_at = now + now.saturating_sub(self.silent_since).min(LONGEST_PAUSE);
+        self.next_line_at = now + now.saturating_sub(waiting_since).min(LONGEST_PAUSE);
         Some(text)
     }
 }
@@ -230,6 +241,20 @@ mod tests {
         assert_eq!(lines(&mut phases, 21..50), ["26 compiling"]);
         phases.end(build, at(50));
         assert_eq!(lines(&mut phases, 50..60), ["52 explaining"]);
+    }
+
+    #[test]
+    fn the_output_of_a_long_phase_brings_no_more_lines() {
+        let mut phases = Phases::new();
+        let search = phases.begin(Some("searching".into()), at(0));
+        assert_eq!(lines(&mut phases, 0..41).len(), 4);
+
+        let write = phases.begin(None, at(41));
+        phases.end(write, at(41));
+        assert_eq!(lines(&mut phases, 41..100), ["80 searching"]);
+
+        phases.end(search, at(100));
+        assert_eq!(lines(&mut phases, 100..110), ["105 working"]);
     }
 
     #[test]

@@ -4,7 +4,11 @@
 //! server of a `Project` fails after a crash.
 
 use crate::kept::{KEPT, Project};
+use raftbox::Search;
 use raftbox_test_support::wasi::module;
+use raftbox_tools::hunt::Outcome;
+use raftbox_tools::search::{OPEN_SEED_COUNT, Searchable, Stop, TimeSpent};
+use std::time::Duration;
 
 const INCOMPLETE: &str = "the budget ended before the explanation was complete";
 const BEST_SO_FAR: &str = "the budget ended, so this is the best result so far";
@@ -29,13 +33,45 @@ fn a_budget_alone_replaces_the_default_seeds_of_each_command() {
     for command in ["test @", "test @cluster.toml", "cluster @cluster.toml", "hunt @guests.toml", "test @fails.wasm"] {
         let wanted =
             |flags| project.folder.json(&format!("{command} --budget 1h --fail-fast{flags}"))["wanted"].clone();
-        assert_eq!([wanted(""), wanted(" --seeds 0..7")], [1_000_000_000_000_u64, 7], "{command}");
+        assert_eq!([wanted(""), wanted(" --seeds 0..7")], [OPEN_SEED_COUNT, 7], "{command}");
     }
 
     // The text does not show that number.
     let text = project.run("test @ --budget 1h --fail-fast", 1);
     assert!(text.contains("cluster.toml --budget 1h\n") && text.contains("cluster.toml, seeds from 0\n"), "{text}");
     assert!(text.contains("; stopped by --fail-fast\n") && !text.contains(INCOMPLETE), "{text}");
+}
+
+#[test]
+fn a_search_uses_no_budget_while_it_compiles() {
+    let search = |is_compiling, seeds| {
+        let run = |seed| {
+            Ok(Some(Outcome {
+                seed,
+                digest: Default::default(),
+                events: 0,
+                broken: Vec::new(),
+                tally: Default::default(),
+            }))
+        };
+        let subject = Searchable {
+            inputs: None,
+            probes: None,
+            forecast: None,
+            is_compiling,
+            about: Default::default(),
+            run_name: String::new(),
+            secrets: Default::default(),
+            read_earlier_results: Box::new(|_| Ok(Default::default())),
+            create_worker: Box::new(move |_| Ok(Box::new(run))),
+            describe_run: Box::new(|_| Ok(String::new())),
+        };
+        Search::new(Ok(subject), seeds).jobs(1).budget(Duration::from_nanos(1)).run().unwrap()
+    };
+
+    let compiling = search(|| true, 0..1_000);
+    assert_eq!((compiling.seeds, compiling.stopped, compiling.spent), (1_000, None, TimeSpent::default()));
+    assert_eq!(search(|| false, 0..OPEN_SEED_COUNT).stopped, Some(Stop::Budget));
 }
 
 #[test]
@@ -66,7 +102,7 @@ fn shrinking_that_its_budget_ends_has_a_result_that_still_fails() {
     assert!(!project.run("shrink --budget 1h", 1).contains(BEST_SO_FAR));
 
     let text = project.run("shrink --budget 0s --out @best.run", 1);
-    assert!(text.contains(BEST_SO_FAR) && text.contains("; 1 runs.") && text.contains("not tried; "), "{text}");
+    assert!(text.contains(BEST_SO_FAR) && text.contains("; 1 runs.") && !text.contains(" promise "), "{text}");
     project.run("replay @best.run", 1);
 
     let text = project.run(&format!("cluster @cluster.toml --seeds {seed} --budget 0s --shrink @best.toml"), 1);

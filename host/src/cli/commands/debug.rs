@@ -45,7 +45,6 @@ pub(crate) fn run(
     let session = target::open(&args.run, environment, err)?;
     drop(opening);
 
-    let _answering = Wait::with_lines("replaying the run for the answer");
     let command = format!("raftbox debug{} ", args.run.flags());
     let printer = debug::Printer { width: environment.width, is_verbose: args.verbose, command };
     let current = session.resolve(MomentName::Failure).map_err(crate::debug::convert)?;

@@ -103,14 +103,15 @@ fn describe_risk(seed_count: u64) -> String {
 /// measurement.
 pub(crate) fn describe_status(status: Status, runs_max: Option<u64>, cpu_time: Duration) -> String {
     let Status { total_runs, is_measuring, runs, failures } = status;
+    let seeds = format_seed_count(runs);
     let rate = match runs {
-        _ if is_measuring => format!("the file fails {failures} of {runs} fresh seeds"),
+        _ if is_measuring => format!("in its measurement, the file has failed {failures} of {seeds}"),
         0 => "no file has run yet".into(),
-        _ => format!("the best file so far fails {failures} of {runs} seeds"),
+        _ => format!("the best file so far has failed {failures} of {seeds}"),
     };
     let limit = runs_max.map(|runs_max| format!(" of at most {}", 2 * runs_max)).unwrap_or_default();
     let cost = seconds((cpu_time.as_micros() / u128::from(total_runs.max(1))).try_into().unwrap_or(u64::MAX));
-    format!("{rate}; {total_runs}{limit} runs, each {cost} of CPU time")
+    format!("{rate}; run {total_runs}{limit}, {cost} of CPU time each")
 }
 
 #[cfg(test)]
@@ -123,11 +124,11 @@ mod tests {
         let cpu_time = Duration::from_secs(126);
         assert_eq!(
             describe_status(racing, Some(300), cpu_time),
-            "the best file so far fails 2 of 3 seeds; 18 of at most 600 runs, each 7.000 s of CPU time"
+            "the best file so far has failed 2 of 3 seeds; run 18 of at most 600, 7.000 s of CPU time each"
         );
         assert_eq!(
             describe_status(Status { is_measuring: true, ..racing }, None, cpu_time),
-            "the file fails 2 of 3 fresh seeds; 18 runs, each 7.000 s of CPU time"
+            "in its measurement, the file has failed 2 of 3 seeds; run 18, 7.000 s of CPU time each"
         );
     }
 }

@@ -141,6 +141,11 @@ impl<'a> Explainer<'a> {
 
     /// Returns the account of a case, without its trials. Returns `None` if the work has ended early.
     pub(crate) fn build_account(&mut self, case: &Case<'_>) -> Result<Option<SeedAccount>, Error> {
+        // An account from stored events runs nothing, so it would not notice the flag.
+        if !self.has_time_for_account() {
+            return Ok(None);
+        }
+
         let Case { header, breach, failures, shortened_to, .. } = case;
         let _progress = self.environment.show_progress(&format!("explaining seed {}", header.plan.seed));
         let grace = (!self.has_built_account).then(|| self.deadline.grace());

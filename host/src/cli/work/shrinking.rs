@@ -70,11 +70,13 @@ pub(crate) fn shrink_and_save(
     drop((wait, grace));
     let Some(shrunk) = shrunk else { return Ok(None) };
 
-    // The states after each step and the account need further runs, so a signal leaves them out.
+    // The states after each step and the account need further runs, so a signal leaves them out. The end of the budget
+    // does so only for servers, whose runs take seconds.
     let early_end = deadline.early_end();
     let mut rows = Vec::new();
     let mut seed_account = None;
-    if early_end != Some(EarlyEnd::Signal) {
+    let has_cheap_runs = !header.plan.scenario.has_programs();
+    if early_end.is_none() || (early_end == Some(EarlyEnd::Budget) && has_cheap_runs) {
         let header = &shrunk_header(header, shrunk.plan.clone());
         if shrunk.is_row() {
             rows = with_engine!(nodes.engine()?, |engine| steps::follow(engine, header))?;

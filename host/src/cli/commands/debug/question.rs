@@ -6,6 +6,7 @@ use crate::Error;
 use crate::cli::arguments::debug::question::{MomentArg, Question};
 use crate::cli::output::debug::Printer;
 use crate::debug::convert;
+use crate::progress::Wait;
 use raftbox_debug::{Moment, MomentName, Session};
 use serde::Serialize;
 use std::io::Write;
@@ -25,6 +26,7 @@ pub(crate) struct Answerer<'a> {
 impl Answerer<'_> {
     /// Prints the answer to a question. `at` and `sender` make their moment the current one.
     pub(crate) fn answer(&mut self, question: &Question, out: &mut dyn Write) -> Result<(), Error> {
+        let _progress = Wait::with_lines("replaying the run for the answer");
         let session = self.session;
         match question {
             Question::Print { visits, expressions, last, focus } => {
