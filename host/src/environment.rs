@@ -88,6 +88,20 @@ impl Environment {
         let compiled = raftbox_client::load(module, &compile).unwrap_or_else(|| compile(module));
         compiled.map_err(|failure| wrong(format!("{name}: {failure}")))
     }
+
+    /// Does the same for several modules with their names. Equal ones share their machine code, so they do not compete
+    /// for the processor's cache, and their instructions count together in the choice of the compiler.
+    pub(crate) fn compile_all(&self, named_modules: &[(&str, &[u8])]) -> Result<Vec<Program>, Error> {
+        let mut programs = Vec::<Program>::new();
+        for (index, (name, module)) in named_modules.iter().enumerate() {
+            let program = match named_modules[..index].iter().position(|(_, earlier)| earlier == module) {
+                Some(earlier) => programs[earlier].clone(),
+                None => self.compile(name, module)?,
+            };
+            programs.push(program);
+        }
+        Ok(programs)
+    }
 }
 
 /// Returns the checkout that contains a folder.
@@ -120,6 +134,23 @@ pub(crate) fn spaced(words: &[String]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use super::Environment;
+    use raftbox_programs::{Schedule, Settings};
+
+    #[test]
+    fn only_equal_modules_share_their_machine_code() {
+        let module = |pages| {
+            let start = r#"(func (export "_start") i32.const 1 drop)"#;
+            wat::parse_str(format!(r#"(module (memory (export "memory") {pages}) {start})"#)).unwrap()
+        };
+        let named_modules: [(&str, &[u8]); 3] = [("a", &module(1)), ("b", &module(2)), ("c", &module(1))];
+        let programs = Environment::default().compile_all(&named_modules).unwrap();
+
+        programs[0].run(&Settings::new("a".into()), 0, Schedule::USUAL).unwrap();
+        let has_run = Vec::from_iter(programs.iter().map(|program| program.usage().unwrap().instructions > 0));
+        assert_eq!(has_run, [true, false, true]);
+    }
+
     #[test]
     fn words_are_quoted_for_shells() {
         let words = ["a.run", "loss=1%,2%", "a={b,c}", "^TestPop$", "it's", ""];

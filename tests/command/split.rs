@@ -137,6 +137,41 @@ fn only_a_long_search_moves_to_the_optimising_compiler_and_later_edits_start_the
     assert_eq!(compiler(&edited), Compiler::Optimizing);
 }
 
+/// Starts an edit of the long loop as a new command does, and searches this many seeds. Returns its last compiler.
+fn search_after_edit(edit: usize, seed_count: u64, cache: &Path) -> Compiler {
+    let start = format!("{LONG_LOOP} (drop (i32.const {edit}))");
+    let program = Program::new(&go_module("", &start, &[]), Some(cache)).unwrap();
+    for started_seeds in 0..seed_count {
+        program.forecast(started_seeds, seed_count - started_seeds);
+        assert_eq!(run(&program, u64::MAX).ending, Ending::Exit(0));
+    }
+    program.forecast(seed_count, 0);
+    compiler(&program)
+}
+
+#[test]
+fn short_searches_add_up_across_edits_but_a_single_seed_never_waits_for_them() {
+    // Optimising pays after 150 million instructions, which is a little more than two seeds.
+    let cache = tempfile::tempdir().unwrap();
+    let searches = [(0, 2), (1, 1), (2, 1), (3, 2)];
+    let compilers = searches.map(|(edit, seed_count)| search_after_edit(edit, seed_count, cache.path()));
+    assert_eq!(compilers, [Compiler::Baseline, Compiler::Baseline, Compiler::Baseline, Compiler::Optimizing]);
+}
+
+#[test]
+fn a_damaged_count_of_earlier_searches_is_ignored() {
+    let cache = tempfile::tempdir().unwrap();
+    search_after_edit(0, 2, cache.path());
+
+    let files = std::fs::read_dir(cache.path()).unwrap().map(|entry| entry.unwrap().path());
+    let tallies = Vec::from_iter(files.filter(|file| file.extension() == Some("tally".as_ref())));
+    assert!(!tallies.is_empty());
+    for file in tallies {
+        std::fs::write(file, [0x7f; 24]).unwrap();
+    }
+    assert_eq!(search_after_edit(1, 2, cache.path()), Compiler::Baseline);
+}
+
 #[test]
 fn a_very_long_search_compiles_the_whole_module_and_gets_the_same_runs() {
     let cache = tempfile::tempdir().unwrap();

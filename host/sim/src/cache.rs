@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `*.cwasm` | compiled modules: compiling one takes much longer than running it |
 //! | `*.base` | the functions in a compiled Go program, which later builds reuse |
+//! | `*.tally` | the instructions that programs have run without optimised code |
 //! | `*.memo` | saved results: built Go programs, validated guests, and the measured speeds of servers |
 //! | `go/tests/*` | programs that Go built, so that it can reuse them |
 //! | `go/overlay-*` | changed copies of files of Go's standard library |
@@ -276,7 +277,7 @@ pub fn entries(cache: &Path) -> Vec<Entry> {
 
 /// Returns the kind of a file or folder at the top of the cache.
 fn kind_by_name(name: &str) -> Option<Kind> {
-    if [".cwasm", ".base", ".memo", ".tmp"].iter().any(|extension| name.ends_with(extension)) {
+    if [".cwasm", ".base", ".tally", ".memo", ".tmp"].iter().any(|extension| name.ends_with(extension)) {
         Some(Kind::Module)
     } else if name.starts_with("site-") || name.starts_with(".site.") {
         Some(Kind::Site)

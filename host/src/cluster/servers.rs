@@ -127,13 +127,11 @@ impl PackedServers {
 impl Servers {
     /// Compiles modules to machine code.
     fn new(programs: Vec<(Vec<u8>, Settings)>, is_tested: bool, environment: &Environment) -> Result<Self, Error> {
-        let mut kinds = Vec::new();
-        let mut modules = Vec::new();
-        for (module, settings) in programs {
-            let name = settings.args.first().map_or("", |name| name.trim_end_matches(".test"));
-            kinds.push(Kind { program: environment.compile(name, &module)?, settings });
-            modules.push(module);
-        }
+        let (modules, all_settings): (Vec<_>, Vec<_>) = programs.into_iter().unzip();
+        let names = all_settings.iter().map(|settings| settings.args.first().map_or("", String::as_str));
+        let names = names.map(|name| name.trim_end_matches(".test"));
+        let compiled = environment.compile_all(&Vec::from_iter(names.zip(modules.iter().map(Vec::as_slice))))?;
+        let kinds = compiled.into_iter().zip(all_settings).map(|(program, settings)| Kind { program, settings }).collect();
 
         let sha256 = modules.iter().map(|module| sha256(module)).collect();
         Ok(Self {

@@ -51,8 +51,8 @@ pub(crate) fn can_open(nodes: &Nodes, scenario: &Scenario) -> bool {
 /// Returns the function that compiles programs.
 pub(crate) fn compile_programs(environment: &Environment) -> Compile<'_> {
     Box::new(|modules| {
-        let programs = modules.iter().map(|module| environment.compile("the program with probes", module));
-        Ok(MachineCode::Programs(programs.collect::<Result<_, _>>()?))
+        let named_modules = Vec::from_iter(modules.iter().map(|module| ("the program with probes", *module)));
+        Ok(MachineCode::Programs(environment.compile_all(&named_modules)?))
     })
 }
 

@@ -34,7 +34,9 @@ pub(super) struct SplitPlan<'a> {
     program: &'a GoModule<'a>,
     /// The hash of the whole program.
     program_key: u128,
-    cache: ModuleCache,
+    /// The key that the program would have as a base.
+    own_base_key: u128,
+    pub(super) cache: ModuleCache,
     /// `None` if the program gets a base of its own.
     reuse: Option<Reuse>,
 }
@@ -43,7 +45,7 @@ impl<'a> SplitPlan<'a> {
     /// Chooses the base that leaves the least code to compile.
     pub(super) fn new(program: &'a GoModule<'a>, program_key: u128, cache: ModuleCache) -> Self {
         let own_base = BaseIndex::of(program);
-        let mut plan = Self { program, program_key, cache, reuse: None };
+        let mut plan = Self { program, program_key, own_base_key: own_base.key, cache, reuse: None };
         if plan.cache.contains(own_base.key) {
             plan.reuse = Some(Reuse::new(program, own_base));
             return plan;
@@ -65,6 +67,14 @@ impl<'a> SplitPlan<'a> {
             }
         }
         plan
+    }
+
+    pub(super) fn needs_new_base(&self) -> bool {
+        self.reuse.is_none()
+    }
+
+    pub(super) fn base_key(&self) -> u128 {
+        self.reuse.as_ref().map_or(self.own_base_key, |reuse| reuse.base.key)
     }
 
     /// Returns the bytes of code that the cache has no machine code for.

@@ -12,13 +12,14 @@
 use super::bases::{SplitCode, SplitPlan};
 use super::engines::{Compiler, Form, Kind, Pool, Slot};
 use super::linked::Linked;
+use super::tally::TALLY_EXTENSION;
 use crate::calls;
 use crate::ending::ProgramError;
 use crate::rewrite::call_sites::CallSites;
 use crate::rewrite::{self, go_stacks};
 use crate::split::{self, GoModule};
 use raftbox_sim::cache::{self, ModuleCache};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use wasmparser::{Parser, Payload};
 use wasmtime::{Engine, Module, Result};
@@ -137,6 +138,26 @@ impl CompilePlan<'_> {
             Layout::Whole(cache) if cache.contains(self.source.hash) => 0,
             Layout::Whole(_) => self.source.code_bytes(),
             Layout::Split(plan) => plan.bytes_to_compile(),
+        }
+    }
+
+    /// Returns the key of the base with which a split program runs.
+    pub(super) fn base_key(&self) -> Option<u128> {
+        match &self.layout {
+            Layout::Whole(_) => None,
+            Layout::Split(plan) => Some(plan.base_key()),
+        }
+    }
+
+    /// Returns the file that counts the instructions which have run without this code.
+    ///
+    /// The count must last as long as the code would. A new base outlives edits, so all builds that run on the same
+    /// `slower_base` share its count. Any other code serves only this build.
+    pub(super) fn tally_file(&self, slower_base: Option<u128>) -> Option<PathBuf> {
+        match (&self.layout, slower_base) {
+            (Layout::Split(plan), Some(key)) if plan.needs_new_base() => plan.cache.file(key, TALLY_EXTENSION),
+            (Layout::Split(plan), _) => plan.cache.file(self.source.hash, TALLY_EXTENSION),
+            (Layout::Whole(cache), _) => cache.file(self.source.hash, TALLY_EXTENSION),
         }
     }
 

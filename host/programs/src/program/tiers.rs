@@ -6,6 +6,9 @@
 //! gives a forecast of its remaining work. The upgrade starts when that exceeds the break-even. Without a forecast,
 //! it starts when the program has run that many instructions, which at worst costs twice as much as the best choice.
 //!
+//! A user who has repeated a search will probably go on. So a search adds the instructions of earlier commands, their
+//! [`Tally`], to its forecast. A single seed has no forecast, so it never waits for the compiler on their account.
+//!
 //! A Go program has a third tier. It begins [split](crate::split) into modules that later builds can reuse. That code
 //! is a little slower than a whole module, so a long search compiles the whole one.
 //!
@@ -14,6 +17,7 @@
 
 use super::compiled::{Compiled, Source};
 use super::engines::Compiler;
+use super::tally::Tally;
 use crate::rewrite::call_sites::CallSites;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
@@ -85,6 +89,7 @@ struct Upgrade {
     tier: Tier,
     /// The instructions after which the upgrade has paid for itself.
     break_even: u64,
+    tally: Tally,
     has_started: AtomicBool,
     /// `None` if the optimising compiler has failed. The first code gives the same runs, so it stays in use.
     result: OnceLock<Option<Compiled>>,
@@ -108,7 +113,8 @@ impl Tiers {
             // Compiling the whole module makes optimising the split one unnecessary, so subtract that work. Subtract
             // only three quarters of it, because the split code could also be reused after an edit.
             let extra_bytes = whole.bytes_to_compile().saturating_sub(bytes_to_optimize * 3 / 4);
-            upgrades.push(Upgrade::new(Tier::Whole, WHOLE_BREAK_EVEN_PER_BYTE * extra_bytes as u64));
+            let break_even = WHOLE_BREAK_EVEN_PER_BYTE * extra_bytes as u64;
+            upgrades.push(Upgrade::new(Tier::Whole, break_even, whole.tally_file(None)));
         }
 
         // The quick compiler does not support all processors and instructions. If it fails, the optimising one takes
@@ -117,10 +123,12 @@ impl Tiers {
             && bytes_to_optimize > NEGLIGIBLE_BYTES
             && let Ok(quick) = source.plan(Compiler::Baseline, cache)
             && quick.bytes_to_compile() < COMPILE_TIME_RATIO * bytes_to_optimize
-            && let Ok(first) = quick.compile()
         {
-            upgrades.push(Upgrade::new(Tier::Optimized, BREAK_EVEN_PER_BYTE * bytes_to_optimize as u64));
-            return Ok(Self::starting_with(first, upgrades, source, cache));
+            let tally_file = chosen.tally_file(quick.base_key());
+            if let Ok(first) = quick.compile() {
+                upgrades.push(Upgrade::new(Tier::Optimized, BREAK_EVEN_PER_BYTE * bytes_to_optimize as u64, tally_file));
+                return Ok(Self::starting_with(first, upgrades, source, cache));
+            }
         }
         Ok(Self::starting_with(chosen.compile()?, upgrades, source, cache))
     }
@@ -157,7 +165,12 @@ impl Tiers {
     /// Counts instructions that a process has run.
     pub(super) fn add_instructions(self: &Arc<Self>, count: u64) {
         let total = self.instructions.fetch_add(count, Ordering::Relaxed).saturating_add(count);
-        self.upgrade_if_worth(total.saturating_sub(self.instructions_at_forecast.load(Ordering::Relaxed)));
+        for upgrade in self.upgrades.iter().take_while(|upgrade| !upgrade.has_started()) {
+            upgrade.tally.add(count);
+        }
+
+        let since_forecast = total.saturating_sub(self.instructions_at_forecast.load(Ordering::Relaxed));
+        self.upgrade_if_worth(|_| since_forecast);
     }
 
     /// Estimates the remaining instructions of a search from its progress, and upgrades if that pays. A call with
@@ -166,22 +179,27 @@ impl Tiers {
         self.instructions_at_forecast.store(self.instructions(), Ordering::Relaxed);
         let in_search = self.instructions().saturating_sub(self.instructions_before_search.load(Ordering::Relaxed));
         match in_search.checked_div(started_seeds) {
-            Some(per_seed) => self.upgrade_if_worth(per_seed.saturating_mul(remaining_seeds)),
+            // No process would wait for the compiler, so the command would end before it.
+            Some(_) if remaining_seeds == 0 => {}
+            Some(per_seed) => {
+                let remaining = per_seed.saturating_mul(remaining_seeds);
+                self.upgrade_if_worth(|upgrade| remaining.saturating_add(upgrade.tally.earlier));
+            }
             None => self.instructions_before_search.store(self.instructions(), Ordering::Relaxed),
         }
     }
 
-    /// Starts the upgrade to the fastest code that pays for this many instructions.
+    /// Starts the upgrade to the fastest code that pays. `expected` returns the instructions that an upgrade would run.
     ///
     /// The upgrade compiles on a thread of its own, and raftbox does not wait for that thread when it exits. If it
     /// finishes in time, the cache has the optimised code for the next run, even if no process of this run uses it.
     #[allow(clippy::disallowed_methods, reason = "a seed gives the same run with both compilers")]
-    fn upgrade_if_worth(self: &Arc<Self>, instructions: u64) {
+    fn upgrade_if_worth(self: &Arc<Self>, expected: impl Fn(&Upgrade) -> u64) {
         // Once an upgrade has started, the whole module saves no other compilation. It must then repay its full cost.
         let has_upgraded = self.upgrades.iter().any(Upgrade::has_started);
         let min_break_even = if has_upgraded { WHOLE_BREAK_EVEN_PER_BYTE * self.code_bytes as u64 } else { 0 };
         let is_due =
-            |upgrade: &Upgrade| upgrade.has_started() || instructions >= upgrade.break_even.max(min_break_even);
+            |upgrade: &Upgrade| upgrade.has_started() || expected(upgrade) >= upgrade.break_even.max(min_break_even);
         let Some(index) = self.upgrades.iter().position(is_due) else { return };
         if self.upgrades[index].has_started.swap(true, Ordering::Relaxed) {
             return;
@@ -197,8 +215,9 @@ impl Tiers {
 }
 
 impl Upgrade {
-    fn new(tier: Tier, break_even: u64) -> Self {
-        Self { tier, break_even, has_started: AtomicBool::new(false), result: OnceLock::new() }
+    fn new(tier: Tier, break_even: u64, tally_file: Option<PathBuf>) -> Self {
+        let tally = Tally::open(tally_file, break_even);
+        Self { tier, break_even, tally, has_started: AtomicBool::new(false), result: OnceLock::new() }
     }
 
     fn has_started(&self) -> bool {
@@ -235,7 +254,7 @@ mod tests {
         let source = Source::new(&module, None);
         let mut tiers = Tiers::new(&source, None, Some(Compiler::Optimizing)).unwrap();
         // This upgrade never ends.
-        tiers.upgrades.push(Upgrade { has_started: true.into(), ..Upgrade::new(Tier::Whole, 0) });
+        tiers.upgrades.push(Upgrade { has_started: true.into(), ..Upgrade::new(Tier::Whole, 0, None) });
 
         let polls = Cell::new(0);
         tiers.current(&|| {
