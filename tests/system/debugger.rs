@@ -98,6 +98,12 @@ impl Project {
         assert_eq!(Vec::from_iter(expressions.into_iter().zip(values.iter().map(String::as_str))), expected);
     }
 
+    /// Returns the number of visits of a marked line at which a condition is true, and of those where it has no value.
+    fn count_matches(&self, stop: &str, condition: &str) -> [u64; 2] {
+        let answer = self.ask(&["print", &self.place(stop), "--last=1", "--if", condition]);
+        ["match_count", "unknown_count"].map(|field| answer[field].as_u64().unwrap_or_else(|| panic!("{answer}")))
+    }
+
     /// Returns the last visit of a marked line as a moment.
     fn moment_of(&self, stop: &str) -> String {
         let answer = self.ask(&["print", &self.place(stop), "--last=1"]);

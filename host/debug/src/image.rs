@@ -13,6 +13,7 @@ use crate::dwarf::{Dwarf, EntryId};
 use crate::error::{Error, Result};
 use crate::placement::{Placement, Site, Sites, Statement};
 use crate::sources::{SourceFile, Sources};
+use crate::value::maps::KeyType;
 use raftbox_programs::Workspace;
 use raftbox_programs::probes::{self, FunctionProbes, Role};
 use raftbox_toolchain::debug::DebugBuild;
@@ -40,6 +41,8 @@ pub(crate) struct Image {
     pub(crate) goid_offset: u64,
     /// The address of the call behind each return address of Go so far.
     call_addresses: Mutex<BTreeMap<u64, Option<u64>>>,
+    /// The types of maps that have had their [trial](crate::value::maps), each with its type of keys if it has passed.
+    pub(crate) map_trials: Mutex<BTreeMap<EntryId, Option<KeyType>>>,
 }
 
 impl Image {
@@ -61,7 +64,7 @@ impl Image {
     pub(crate) fn from_parts(linked: &'static [u8], probed: Vec<u8>, tables: Tables) -> Result<Self> {
         let code = Code::read(linked)?;
         let dwarf = Dwarf::new(&code)?;
-        let mut image = Self { linked, probed, tables, code, dwarf, goid_offset: 0, call_addresses: Mutex::default() };
+        let mut image = Self { linked, probed, tables, code, dwarf, goid_offset: 0, call_addresses: Mutex::default(), map_trials: Mutex::default() };
         if image.language() == Language::Go {
             let offset = image.goroutine_type().and_then(|goroutine| Some(goroutine.field("goid")?.offset));
             image.goid_offset =

@@ -15,10 +15,14 @@
 //! |---|---|
 //! | `go`, `rust` | the shapes of each language's own types |
 //! | `repeats` | quotes a string, and shortens long runs of one character |
-//! | `rust_maps` | the entries of `HashMap` and `BTreeMap` |
+//! | `maps` | reads the entries of a map, or finds one key |
+//! | `go_maps`, `go_hash`, `rust_maps` | do that for each language |
 //! | `text` | writes a value as the source would |
 
 mod go;
+mod go_hash;
+mod go_maps;
+pub(crate) mod maps;
 mod repeats;
 mod rust;
 mod rust_maps;
@@ -311,14 +315,6 @@ impl<'a> Reader<'a> {
             }
         }
         Err(Missing::Unreadable)
-    }
-
-    /// Returns the keys and the values of a place with the shape of a map, in the order of their storage.
-    pub(crate) fn entries(&self, map: &Place) -> ReadResult<Vec<(Place, Place)>> {
-        match self.image.language() {
-            Language::Go => go::entries(self, map),
-            Language::Rust => rust_maps::entries(self, map),
-        }
     }
 
     /// Returns the shape that the layout of a type has in both languages.

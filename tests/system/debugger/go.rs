@@ -69,6 +69,22 @@ fn why_follows_a_value_through_goroutines_a_growing_map_and_a_moving_stack() {
 }
 
 #[test]
+fn a_lookup_finds_exactly_the_keys_of_a_map_without_reading_all_entries() {
+    let project = Project::of_go_test("TestMaps", "go-maps");
+    for lookup in ["numbers[number]", "small[0 - number]", "names[name]"] {
+        assert_eq!(project.count_matches("lookup", &format!("{lookup} == number")), [1500, 1500], "{lookup}");
+    }
+    // The debugger cannot hash an interface.
+    assert_eq!(project.count_matches("lookup", "boxed[number] == number"), [40, 2960]);
+
+    let deleted = [("(no such key)".into(), project.line("delete")), ("2000".into(), project.line("insert"))];
+    assert_eq!(project.changes("failure", "numbers[2000]")[..2], deleted);
+
+    // This map has more entries than the debugger reads.
+    assert_eq!(project.changes("failure", "huge[109999]")[0], ("109999".into(), project.line("huge")));
+}
+
+#[test]
 fn the_prompt_steps_in_both_directions() {
     let project = Project::of_go_test("TestChanges", "go-prompt");
     let breakpoint = format!("break {} --if 'count == 4'", project.place("advance"));

@@ -5,7 +5,7 @@
 //! comment `// stop: NAME`, and `ask` runs `raftbox debug`. A *moment* is a point in the run, such as `failure` or
 //! `@42`. The method `changes` returns each new value with the line that wrote it, latest first.
 
-use super::{Project, has_task_at, line_of};
+use super::{Project, has_task_at, items, line_of, value_text};
 
 pub(super) fn fail_test(project: &Project, test: &str) {
     project.fail(&["cargo", "test", "--seeds=0", test]);
@@ -45,6 +45,19 @@ fn check_changes(project: &Project) {
     assert!(has_task_at(&state, project.line("blocked")), "{state}");
 }
 
+fn check_maps(project: &Project) {
+    fail_test(project, "maps");
+    for lookup in ["numbers[0 - number]", "names[name]", "bytes[name]", "sorted[name]"] {
+        assert_eq!(project.count_matches("lookup", &format!("{lookup} == number")), [890, 890], "{lookup}");
+    }
+    assert_eq!(project.count_matches("lookup", "reversed[number] == unkeyed[number]"), [40, 1740]);
+
+    // These maps have more entries than the debugger reads.
+    let state = project.ask(&["at", "failure", "huge[109999]", "tall[109999]", "huge[110000]", "tall[110000]"]);
+    let values = Vec::from_iter(items(&state["values"]).iter().map(value_text));
+    assert_eq!(values, ["110000", "110000", "(no such key)", "(no such key)"]);
+}
+
 fn check_tasks(project: &Project) {
     fail_test(project, "tasks");
     let state = project.ask(&["at", "failure"]);
@@ -74,6 +87,7 @@ fn values_their_changes_and_waiting_tasks_read_as_in_the_source() {
     let project = Project::copy("rust", "src/lib.rs", "rust");
     check_values(&project);
     check_changes(&project);
+    check_maps(&project);
     check_tasks(&project);
     check_lifetimes(&project);
 }

@@ -155,7 +155,10 @@ impl Reader<'_> {
                 let Scalar::Integer(index) = key else { return mistake(format!("{} is no index", scalar_text(&key))) };
                 list.get(index.try_into().map_err(|_| Missing::OutOfRange)?)
             }
-            (map, Shape::Map(_)) => {
+            (map, Shape::Map(len)) => {
+                if let Some(found) = self.try_search(&map, len, &key) {
+                    return found;
+                }
                 for (own_key, value) in self.entries(&map)? {
                     if order(&self.scalar(&own_key)?, &key)? == Some(Ordering::Equal) {
                         return Ok(value);

@@ -9,11 +9,11 @@
 //! string      { str, len }
 //! slice       { array, len, cap }
 //! interface   { tab or _type, data }
-//! map      ─▶ { used, dirPtr, dirLen } ─▶ tables { groups } ─▶ groups { ctrl, slots }
+//! map      ─▶ { used, … }
 //! ```
 
 use super::text::without_paths;
-use super::{ENTRIES_MAX, Missing, Place, ReadResult, Reader, Scalar, Shape, has_value};
+use super::{Missing, Place, ReadResult, Reader, Scalar, Shape, has_value};
 use crate::dwarf::location::little_endian;
 use crate::dwarf::types::{Layout, Type};
 use std::time::Duration;
@@ -158,63 +158,4 @@ fn is_single_pointer(reader: &Reader<'_>, of_type: &Type) -> ReadResult<bool> {
         }
     }
     Ok(false)
-}
-
-/// Returns the entries of a map. It has a directory of tables, and each table has groups of 8 slots.
-///
-/// A small map has no directory, and points to its only group instead.
-pub(super) fn entries(reader: &Reader<'_>, map: &Place) -> ReadResult<Vec<(Place, Place)>> {
-    let header = reader.target(map)?;
-    if reader.raw_word(&header, "used")? > ENTRIES_MAX {
-        return Err(Missing::TooLarge);
-    }
-    let directory_pointer = reader.raw_field(&header, "dirPtr")?;
-    let directory = reader.list(&directory_pointer, reader.raw_word(&header, "dirLen")?)?;
-
-    let mut entries = Vec::new();
-    if directory.len == 0 {
-        // The type of a group is reachable only through that of a table. So make up a table at address 0, and take only
-        // the type of its field. This reads no memory.
-        let Layout::Pointer(Some(table_type)) = directory.first.of_type.layout else { return Err(Missing::Unreadable) };
-        let group_pointer_type = reader.raw_field(&reader.at(0, table_type)?, "groups.data")?.of_type;
-        match reader.target(&directory_pointer.part(0, group_pointer_type)) {
-            Err(Missing::Nil) => {}
-            group => add_group(reader, &group?, &mut entries)?,
-        }
-    }
-
-    // Consecutive places of the directory can share a table.
-    let mut previous_table = None;
-    for index in 0..directory.len {
-        let table = reader.target(&directory.get(index)?)?;
-        if std::mem::replace(&mut previous_table, table.address()) != table.address() {
-            let group_count = reader.raw_word(&table, "groups.lengthMask")?.saturating_add(1);
-            let groups = reader.list(&reader.raw_field(&table, "groups.data")?, group_count)?;
-            for group_index in 0..group_count {
-                add_group(reader, &groups.get(group_index)?, &mut entries)?;
-            }
-        }
-    }
-    Ok(entries)
-}
-
-fn add_group(reader: &Reader<'_>, group: &Place, entries: &mut Vec<(Place, Place)>) -> ReadResult<()> {
-    /// A control byte has this bit unless its slot is in use.
-    const FREE: u8 = 0x80;
-
-    let element = |array: &str, index| match reader.shape(&reader.raw_field(group, array)?)? {
-        Shape::List(list) => list.get(index),
-        _ => Err(Missing::Unreadable),
-    };
-    let controls = reader.raw_word(group, "ctrl")?.to_le_bytes();
-    for (index, _) in (0..).zip(controls).filter(|(_, control)| control & FREE == 0) {
-        // Since Go 1.27, a group can keep its keys apart from its values.
-        entries.push(if group.of_type.field("keys").is_some() {
-            (element("keys", index)?, element("elems", index)?)
-        } else {
-            let slot = element("slots", index)?;
-            (reader.raw_field(&slot, "key")?, reader.raw_field(&slot, "elem")?)
-        });
-    }
-    if entries.len() as u64 > ENTRIES_MAX { Err(Missing::TooLarge) } else { Ok(()) }
 }

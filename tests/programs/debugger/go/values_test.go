@@ -138,3 +138,28 @@ func TestChanges(t *testing.T) {
 func inspect(entry *Entry) {
 	keep(entry.Term) // stop: inspect
 }
+
+// TestMaps keeps the odd numbers. Its names have up to 70 bytes.
+func TestMaps(t *testing.T) {
+	numbers, small, names, boxed := map[int]int{}, map[int16]int{}, map[string]int{}, map[any]int{}
+	nameOf := func(number int) string { return fmt.Sprintf("%*d", number%70, number) }
+	for number := range 3000 {
+		numbers[number], small[int16(-number)], names[nameOf(number)] = number, number, number // stop: insert
+		boxed[number%40] = number % 40
+	}
+	for number := 0; number < 3000; number += 2 {
+		delete(numbers, number) // stop: delete
+		delete(small, int16(-number))
+		delete(names, nameOf(number))
+	}
+	for number := range 3000 {
+		name := nameOf(number)
+		keep(name, numbers, small, names, boxed) // stop: lookup
+	}
+
+	huge := map[int]int{}
+	for number := range 110_000 {
+		huge[number] = number // stop: huge
+	}
+	t.Fatal(len(huge), len(numbers))
+}

@@ -3,8 +3,10 @@
 #![allow(dead_code, reason = "only debuggers read the fields")]
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "users have threads and hash maps")]
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::fmt::Debug;
+use std::hash::{BuildHasherDefault, DefaultHasher};
 use std::hint::black_box;
 use std::rc::Rc;
 use std::sync::atomic::AtomicU64;
@@ -116,6 +118,37 @@ fn changes() {
     let mut total = black_box(6); // stop: declare
     total *= 2; // stop: double
     panic!("{total}"); // stop: end
+}
+
+/// Keeps the odd numbers.
+#[test]
+fn maps() {
+    let mut numbers = HashMap::new();
+    let mut names = HashMap::new();
+    let mut bytes = HashMap::new();
+    let mut sorted = BTreeMap::new();
+    for number in 0..1780_i64 {
+        numbers.insert(-number, number);
+        names.insert(number.to_string(), number);
+        bytes.insert(number.to_string().into_bytes(), number);
+        sorted.insert(number.to_string(), number);
+    }
+    numbers.retain(|_, number| *number % 2 == 1);
+    names.retain(|_, number| *number % 2 == 1);
+    bytes.retain(|_, number| *number % 2 == 1);
+    sorted.retain(|_, number| *number % 2 == 1);
+
+    // The debugger knows neither this order nor this hasher.
+    let reversed = BTreeMap::from_iter((0..40_i64).map(|number| (Reverse(number), number)));
+    let unkeyed = HashMap::<_, _, BuildHasherDefault<DefaultHasher>>::from_iter((0..40_i64).zip(0_i64..));
+    for number in 0..1780_i64 {
+        let name = number.to_string();
+        black_box((&name, &numbers, &names, &bytes, &sorted, &reversed, &unkeyed)); // stop: lookup
+    }
+
+    let huge = HashMap::<u32, u32>::from_iter((0..110_000).zip(1..));
+    let tall = BTreeMap::<u32, u32>::from_iter((0..110_000).zip(1..));
+    panic!("{} {} {}", huge.len(), tall.len(), numbers.len());
 }
 
 async fn wait_for_vote(term: u64, receiver: tokio::sync::oneshot::Receiver<()>) -> u64 {
