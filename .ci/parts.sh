@@ -83,7 +83,7 @@ costly=(
   # badger and opentelemetry, each with many dependencies.
   go::mappings::several_badger crates::opentelemetry
   # Changed copies of Go and Rust, and builds with full debug information.
-  anchors:: steady::names_and_debug
+  anchors:: steady::names_and_debug debugger::go::the_standard_library
   # gRPC in Go and in Rust. The tests of `adapters` have cheap cases of both languages.
   guides::adapters
   # The debugger, `keep` and two more searches of the service that `guides::first_service` tests.

@@ -106,7 +106,7 @@ impl<'a> Target<'a> {
         let mut refusal = None;
         for variant in self.variants.iter().copied() {
             let progress = environment.show_build(&format!("compiling {}", describe(variant)));
-            let builds = (self.build)(variant)?;
+            let builds = (self.build)(variant, included)?;
             drop(progress);
 
             let _progress = environment.show_progress(&format!("recording the run with {}", describe(variant)));

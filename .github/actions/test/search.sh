@@ -20,7 +20,8 @@ words=("${words[@]:0:end}" "${flags[@]}" "${words[@]:end}")
 # An earlier use of the action in this job has uploaded its files already.
 rm -rf "$root/artifacts"
 
-# Go's builds follow this variable too, so one cache has everything.
+# One cache has everything. Most of a first build of Go is its library, and Go ignores XDG_CACHE_HOME on macOS.
+export GOCACHE=${GOCACHE:-$root/cache/go-build}
 status=0
 XDG_CACHE_HOME=$root/cache "$root/bin/raftbox" test "${words[@]}" || status=$?
 

@@ -16,10 +16,11 @@ use crate::sources::{SourceFile, Sources};
 use crate::value::maps::KeyType;
 use raftbox_programs::Workspace;
 use raftbox_programs::probes::{self, FunctionProbes, Role};
+use raftbox_programs::unwind::GoSymbols;
 use raftbox_toolchain::debug::DebugBuild;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 /// The results of the slow work on a program. The cache keeps them.
 #[derive(Debug, Serialize, Deserialize)]
@@ -41,6 +42,7 @@ pub(crate) struct Image {
     pub(crate) goid_offset: u64,
     /// The address of the call behind each return address of Go so far.
     call_addresses: Mutex<BTreeMap<u64, Option<u64>>>,
+    go_symbols: OnceLock<Option<GoSymbols>>,
     /// The types of maps that have had their [trial](crate::value::maps), each with its type of keys if it has passed.
     pub(crate) map_trials: Mutex<BTreeMap<EntryId, Option<KeyType>>>,
 }
@@ -64,7 +66,17 @@ impl Image {
     pub(crate) fn from_parts(linked: &'static [u8], probed: Vec<u8>, tables: Tables) -> Result<Self> {
         let code = Code::read(linked)?;
         let dwarf = Dwarf::new(&code)?;
-        let mut image = Self { linked, probed, tables, code, dwarf, goid_offset: 0, call_addresses: Mutex::default(), map_trials: Mutex::default() };
+        let mut image = Self {
+            linked,
+            probed,
+            tables,
+            code,
+            dwarf,
+            goid_offset: 0,
+            call_addresses: Mutex::default(),
+            go_symbols: OnceLock::new(),
+            map_trials: Mutex::default(),
+        };
         if image.language() == Language::Go {
             let offset = image.goroutine_type().and_then(|goroutine| Some(goroutine.field("goid")?.offset));
             image.goid_offset =
@@ -104,7 +116,12 @@ impl Image {
         part_counts.map(|count| file.name_ending(count)).find(is_unique).unwrap_or(&file.name)
     }
 
-    /// Returns the function of Go that a pc of its runtime belongs to.
+    /// Returns the tables of Go's runtime. `memory` is that of any process of this program.
+    pub(crate) fn go_symbols(&self, memory: &[u8]) -> Option<&GoSymbols> {
+        self.go_symbols.get_or_init(|| GoSymbols::find(memory)).as_ref()
+    }
+
+    /// Returns the function of Go that a pc of its runtime belongs to, if it has DWARF.
     pub(crate) fn go_function(&self, pc: u64) -> Option<EntryId> {
         // The low 16 bits are a position within the function.
         self.tables.index.functions.get(&(pc & !0xffff)).copied()

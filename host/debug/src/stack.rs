@@ -8,6 +8,8 @@
 //!                                                  ^ the frame base of f, and the stack pointer of its caller
 //! ```
 //!
+//! Go's standard library usually has no DWARF. The tables of the runtime give its calls, without their variables.
+//!
 //! Rust's return addresses are inside the WebAssembly engine, where the debugger cannot read them. But the user's
 //! functions have *probes*: inserted calls to the debugger, at their start and end and before each statement. From
 //! those, the debugger keeps a shadow stack, with an [`Activation`] for each call. A waiting task of tokio has no
@@ -17,6 +19,7 @@
 //! innermost physical frame has its *locals*, the registers of WebAssembly, because its probe passes them. Its callers
 //! show only the variables that are in memory.
 
+use crate::answer;
 use crate::code::Language;
 use crate::declarations;
 use crate::dwarf::EntryId;
@@ -24,9 +27,12 @@ use crate::dwarf::lines::Line;
 use crate::dwarf::location::{Location, Registers};
 use crate::dwarf::scopes::Variable;
 use crate::dwarf::types::Layout;
+use crate::image::Image;
 use crate::lifetime::Lifetime;
 use crate::tracker::{Activation, Paused, read_word};
+use crate::value::text::short_function_name;
 use crate::value::{Missing, Place, ReadResult, Reader, Shape, is_added_by_raftbox};
+use raftbox_programs::unwind::GoCall;
 
 /// The most frames of a stack, and the most futures that wait for each other.
 const FRAMES_MAX: usize = 100;
@@ -37,6 +43,8 @@ const GO_WORD_BYTES: u64 = 8;
 pub(crate) struct Frame {
     /// The DWARF entry of its function. The frames of a waiting task of tokio have none.
     pub(crate) function: Option<EntryId>,
+    /// The name of its function, if that is one of Go without DWARF.
+    name_without_dwarf: Option<String>,
     /// The function of the physical frame. It differs from `function` if the call is inlined.
     pub(crate) outer_function: Option<EntryId>,
     pub(crate) line: Line,
@@ -63,6 +71,24 @@ pub(crate) struct TaskStack {
 }
 
 impl Frame {
+    fn at_line(line: Line) -> Self {
+        Self { function: None, name_without_dwarf: None, outer_function: None, line, variables: Vec::new() }
+    }
+
+    fn without_dwarf(call: &GoCall<'_>) -> Self {
+        let line = Line { file: call.file.into(), number: call.line };
+        Self { name_without_dwarf: Some(short_function_name(call.function)), ..Self::at_line(line) }
+    }
+
+    /// Returns its function and its line, as an answer shows them.
+    pub(crate) fn location(&self, image: &Image) -> answer::Location {
+        let mut location = image.location(&self.line, self.function);
+        if let Some(name) = &self.name_without_dwarf {
+            location.function.clone_from(name);
+        }
+        location
+    }
+
     /// Returns the variable that a name means. In `a := a + 1`, the new one hides the old one only afterwards.
     pub(crate) fn variable(&self, name: &str) -> Option<&FrameVariable> {
         let mut named = self.variables.iter().rev().filter(|variable| variable.name == name);
@@ -112,7 +138,7 @@ impl<'a> Paused<'a> {
         // The first operand of that probe is the stack pointer in Go. In Rust, it is the frame base, or 0 for none.
         let [stack_pointer, ..] = self.state.operands;
         let frame_base = match self.image.language() {
-            Language::Go => self.go_frame_base(statement.function, stack_pointer),
+            Language::Go => self.go_frame_base(statement.address, stack_pointer),
             Language::Rust => Some(stack_pointer).filter(|base| *base != 0),
         };
         let locals = statement.locals.iter().copied().zip(self.state.locals.iter().copied()).collect();
@@ -161,6 +187,7 @@ impl<'a> Paused<'a> {
             });
             frames.push(Frame {
                 function: Some(call.instance),
+                name_without_dwarf: None,
                 outer_function: Some(function.id),
                 variables: variables.collect(),
                 line: call.line.clone(),
@@ -204,29 +231,38 @@ impl<'a> Paused<'a> {
         Some(FrameVariable { name: name.into(), place, is_on_heap })
     }
 
-    /// Returns the address behind the return address of a frame in Go, from which its variables count.
-    fn go_frame_base(&self, function: EntryId, stack_pointer: u64) -> Option<u64> {
-        let number = self.image.code.function_at(self.image.dwarf.function(function)?.start)?;
-        stack_pointer.checked_add(self.image.code.frame_size(number) + GO_WORD_BYTES)
+    /// Returns the address behind the return address of a frame in Go, from which its variables count. `pc` is any
+    /// address in its function.
+    fn go_frame_base(&self, pc: u64, stack_pointer: u64) -> Option<u64> {
+        stack_pointer.checked_add(self.image.code.frame_size(self.image.code.function_at(pc)?) + GO_WORD_BYTES)
     }
 
     /// Unwinds a stack of Go: adds the frame that continues at `pc` with this stack pointer, and then its callers.
     ///
     /// The outermost function of each goroutine returns to `runtime.goexit`.
     fn add_go_frames(&self, mut pc: u64, mut stack_pointer: u64, frames: &mut Vec<Frame>) {
+        let Some(symbols) = self.image.go_symbols(self.memory) else { return };
         while frames.len() < FRAMES_MAX
-            && let Some(function) = self.image.go_function(pc)
-            && self.image.dwarf.function_name(function) != "runtime.goexit"
+            && symbols.function_name(self.memory, pc).is_some_and(|name| name != "runtime.goexit")
+            && let Some(base) = self.go_frame_base(pc, stack_pointer)
         {
-            let Some(address) = self.image.call_address(pc) else {
-                // A goroutine that has not started has no frame.
-                let start = self.frames_at(function, pc, &Registers::default(), None);
-                frames.extend(start.into_iter().map(|frame| Frame { variables: Vec::new(), ..frame }));
+            let call_address = self.image.call_address(pc);
+            match (self.image.go_function(pc), call_address) {
+                (Some(function), Some(address)) => {
+                    let registers = Registers { frame_base: Some(base), locals: Vec::new() };
+                    frames.extend(self.frames_at(function, address, &registers, None));
+                }
+                (Some(function), None) => {
+                    let start = self.frames_at(function, pc, &Registers::default(), None);
+                    frames.extend(start.into_iter().map(|frame| Frame { variables: Vec::new(), ..frame }));
+                }
+                (None, _) => frames.extend(symbols.calls(self.memory, pc).iter().flatten().map(Frame::without_dwarf)),
+            }
+
+            // A goroutine that has not started has no frame.
+            if call_address.is_none() {
                 return;
-            };
-            let Some(base) = self.go_frame_base(function, stack_pointer) else { return };
-            let registers = Registers { frame_base: Some(base), locals: Vec::new() };
-            frames.extend(self.frames_at(function, address, &registers, None));
+            }
             pc = read_word(self.memory, base - GO_WORD_BYTES);
             stack_pointer = base;
         }
@@ -337,7 +373,7 @@ impl<'a> Paused<'a> {
                 is_on_heap: true,
             });
             let line = reader.active_variant(&state)?.line.ok_or(Missing::Unreadable)?;
-            frames.insert(0, Frame { function: None, outer_function: None, line, variables: variables.collect() });
+            frames.insert(0, Frame { variables: variables.collect(), ..Frame::at_line(line) });
 
             let Some((_, awaited)) = fields.into_iter().find(|(name, _)| name == "__awaitee") else { break };
             future = awaited;

@@ -15,6 +15,8 @@
 pub(crate) mod go;
 mod guest;
 
+pub use go::{GoCall, GoSymbols};
+
 use crate::rewrite::call_sites::CallSites;
 use raftbox_observe::source::{Frame, Waiter};
 use raftbox_sim::engine::wasmtime::{Paused, Unwinder};

@@ -131,7 +131,8 @@ impl Servers {
         let names = all_settings.iter().map(|settings| settings.args.first().map_or("", String::as_str));
         let names = names.map(|name| name.trim_end_matches(".test"));
         let compiled = environment.compile_all(&Vec::from_iter(names.zip(modules.iter().map(Vec::as_slice))))?;
-        let kinds = compiled.into_iter().zip(all_settings).map(|(program, settings)| Kind { program, settings }).collect();
+        let kinds =
+            compiled.into_iter().zip(all_settings).map(|(program, settings)| Kind { program, settings }).collect();
 
         let sha256 = modules.iter().map(|module| sha256(module)).collect();
         Ok(Self {

@@ -138,6 +138,7 @@ pub(crate) fn build_for_debugger(
     source: &scenario::Program,
     name: &str,
     variant: raftbox_toolchain::debug::Variant,
+    included: &[String],
     environment: &Environment,
 ) -> Result<raftbox_toolchain::debug::DebugBuild, Error> {
     let (kind, path) = source.sources().next().expect("the caller has checked that");
@@ -151,7 +152,7 @@ pub(crate) fn build_for_debugger(
         let is_test = kind == Source::GoTest;
         let flags = go_flags(path, source, is_test)?;
         let go = find_go(&flags, environment, no_warnings)?;
-        go.packages(&flags).and_then(|packages| go.build_for_debugger(&packages[0], &flags, is_test, variant))
+        go.packages(&flags).and_then(|packages| go.build_for_debugger(&packages[0], &flags, is_test, variant, included))
     };
     build.map_err(|failure| Error::Build(failure.0))
 }

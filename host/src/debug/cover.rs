@@ -88,7 +88,7 @@ impl CountedCluster {
         let rebuild = Rebuild::of(&built.nodes, &built.scenario, environment)?;
 
         let progress = environment.show_build("compiling the build with line tables");
-        let counters = (rebuild.build)(Variant::LinesOnly)?.into_iter().map(LineCounter::new);
+        let counters = (rebuild.build)(Variant::LinesOnly, &[])?.into_iter().map(LineCounter::new);
         let counters: Vec<_> = counters.collect::<Result<_, _>>().map_err(convert)?;
         drop(progress);
 

@@ -20,8 +20,8 @@ use raftbox_sim::engine::wasmtime::PROBE_IMPORT;
 use raftbox_toolchain::debug::{DebugBuild, Variant};
 use raftbox_tools::error::wrong;
 
-/// Builds the modules of a run with DWARF.
-pub(crate) type Build<'a> = Box<dyn Fn(Variant) -> Result<Vec<DebugBuild>, Error> + 'a>;
+/// Builds the modules of a run with DWARF. The texts are the parts of the names of further files that get probes.
+pub(crate) type Build<'a> = Box<dyn Fn(Variant, &[String]) -> Result<Vec<DebugBuild>, Error> + 'a>;
 
 /// Compiles those modules with their probes.
 pub(crate) type Compile<'a> = Box<dyn Fn(&[&[u8]]) -> Result<MachineCode, Error> + 'a>;
@@ -83,9 +83,11 @@ impl<'a> Rebuild<'a> {
             variants.push(Variant::LinesOnly);
         }
 
-        let build: Build<'a> = Box::new(move |variant| {
+        let build: Build<'a> = Box::new(move |variant, included| {
             let sources = named_sources.iter();
-            sources.map(|(program, name)| source::build_for_debugger(program, name, variant, environment)).collect()
+            sources
+                .map(|(program, name)| source::build_for_debugger(program, name, variant, included, environment))
+                .collect()
         });
         let compile = compile_programs(environment);
         Ok(Self { kinds, replaced_kinds, files_key: servers.key(), variants, build, compile })
@@ -100,8 +102,9 @@ impl<'a> Rebuild<'a> {
             ));
         }
 
-        let build: Build<'a> =
-            Box::new(move |variant| folders.iter().map(|folder| crates::build_for_debugger(folder, variant)).collect());
+        let build: Build<'a> = Box::new(move |variant, _| {
+            folders.iter().map(|folder| crates::build_for_debugger(folder, variant)).collect()
+        });
 
         let arena = scenario.arena.0;
         let ordinary_guests = guests.admitted(arena, environment)?;

@@ -4,7 +4,8 @@
 //! comment `// stop: NAME`, and `ask` runs `raftbox debug`. A *moment* is a point in the run, such as `failure` or
 //! `@42`.
 
-use super::{Project, has_task_at, line_of, value_text};
+use super::{Project, has_task_at, items, line_of, value_text};
+use serde_json::Value;
 use std::fs;
 
 #[test]
@@ -28,6 +29,8 @@ fn values_read_as_in_the_source() {
             ("timeout", "1.5s"),
             ("queue", "chan(1 of 4)"),
             ("epoch", "77"),
+            ("plain", r#"*errors.errorString{s: "lost"}"#),
+            ("callback", "values.keep"),
         ],
     );
 }
@@ -66,6 +69,15 @@ fn why_follows_a_value_through_goroutines_a_growing_map_and_a_moving_stack() {
     let state = project.ask(&["at", "failure"]);
     assert_eq!(line_of(&state["position"]), project.line("end"));
     assert!(has_task_at(&state, project.line("blocked")), "{state}");
+
+    // The standard library has no DWARF, but a stack has its calls.
+    assert_eq!(runner_frame(&state)["location"]["source"], "fn(t)", "{state}");
+}
+
+/// Returns the frame in the standard library that has called the test.
+fn runner_frame(state: &Value) -> &Value {
+    let frame = items(&state["task"]["frames"]).iter().find(|frame| frame["location"]["function"] == "testing.tRunner");
+    frame.unwrap_or_else(|| panic!("{state}"))
 }
 
 #[test]
@@ -96,6 +108,16 @@ fn the_prompt_steps_in_both_directions() {
     assert_eq!(value_text(&values[0]), r#""s1""#);
     assert_eq!(in_caller["location"]["source"], r#"node.advance("s1", 4)"#);
     assert!(back_inside["moment"].as_u64() > in_caller["moment"].as_u64(), "{back_inside}");
+}
+
+#[test]
+fn the_standard_library_has_lines_and_variables_on_request() {
+    let project = Project::of_go_test("TestChanges", "go-library");
+    let has_variables = |flags: &[&str]| {
+        let state = project.ask(&[&["at", "failure"], flags].concat());
+        !items(&runner_frame(&state)["variables"]).is_empty()
+    };
+    assert!(!has_variables(&[]) && has_variables(&["--in=testing/testing.go"]));
 }
 
 #[test]

@@ -114,7 +114,7 @@ impl View {
         let mut frames = Vec::new();
         for (number, index) in (1..).zip(&self.frames).filter(|(_, index)| index.task + 1 == thread) {
             let frame = self.frame(*index);
-            let location = self.paused().image.location(&frame.line, frame.function);
+            let location = frame.location(self.paused().image);
             let name = if location.function.is_empty() { &location.source } else { &location.function };
             let hint = if location.has_probes { "normal" } else { "subtle" };
             let mut described =

@@ -54,7 +54,7 @@ impl Paused<'_> {
     /// levels.
     fn describe_task(&self, task: &TaskStack, depth: Option<u32>) -> Task {
         let describe_frame = |frame: &Frame| {
-            let location = self.image.location(&frame.line, frame.function);
+            let location = frame.location(self.image);
             let mut variables = Vec::new();
             if let Some(depth) = depth.filter(|_| location.has_probes) {
                 for variable in frame.visible_variables() {

@@ -46,8 +46,8 @@ pub(super) fn shape(reader: &Reader<'_>, place: &Place) -> ReadResult<Option<Sha
         kind::INTERFACE => Shape::Dynamic(interface_content(reader, place)?),
         kind::FUNCTION => {
             let pc = little_endian(reader.memory(reader.word(place)?, WORD_BYTES)?);
-            let function = reader.image.go_function(pc).ok_or(Missing::Unreadable)?;
-            Shape::Opaque(without_paths(&reader.image.dwarf.function_name(function)))
+            let symbols = reader.image.go_symbols(reader.memory).ok_or(Missing::Unreadable)?;
+            Shape::Opaque(without_paths(symbols.function_name(reader.memory, pc).ok_or(Missing::Unreadable)?))
         }
         _ => return library_shape(reader, place),
     }))

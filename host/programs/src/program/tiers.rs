@@ -126,7 +126,11 @@ impl Tiers {
         {
             let tally_file = chosen.tally_file(quick.base_key());
             if let Ok(first) = quick.compile() {
-                upgrades.push(Upgrade::new(Tier::Optimized, BREAK_EVEN_PER_BYTE * bytes_to_optimize as u64, tally_file));
+                upgrades.push(Upgrade::new(
+                    Tier::Optimized,
+                    BREAK_EVEN_PER_BYTE * bytes_to_optimize as u64,
+                    tally_file,
+                ));
                 return Ok(Self::starting_with(first, upgrades, source, cache));
             }
         }

@@ -155,7 +155,9 @@ fn read_frame<'a>(tables: &Tables, memory: Memory<'a>, cursor: Cursor, stack: &m
     // A return address lies behind its call, and can belong to the next line.
     let return_offset = cursor.pc & 0xffff;
     let call_offset = return_offset.checked_sub(1)?;
-    add_source_frames(&func, call_offset, &tables.main_module, &mut stack.frames)?;
+    for GoCall { function, file, line } in source_calls(&func, call_offset)? {
+        stack.frames.extend(names::source_frame(&tables.main_module, function, file, line));
+    }
     if stack.frames.is_empty() {
         stack.library_call = Some(name);
     }
@@ -164,23 +166,52 @@ fn read_frame<'a>(tables: &Tables, memory: Memory<'a>, cursor: Cursor, stack: &m
     Some(Cursor { pc: memory.read_u64(pc_address)?, pc_address })
 }
 
-/// Adds the frames for an offset in a function: those of inlined calls, and then that of the function itself.
-fn add_source_frames(
-    func: &Func<'_, '_>,
-    mut offset: u64,
-    main_module: &str,
-    frames: &mut Vec<SourceFrame>,
-) -> Option<()> {
+/// A call in the source of a Go program.
+pub struct GoCall<'a> {
+    /// The name of the function, with the path of its package.
+    pub function: &'a str,
+    /// The path of its file, as the compiler has recorded it.
+    pub file: &'a str,
+    /// The line that it has reached.
+    pub line: u32,
+}
+
+/// Returns the calls at an offset in a function: the inlined ones, and then that of the function itself.
+fn source_calls<'a>(func: &Func<'_, 'a>, mut offset: u64) -> Option<Vec<GoCall<'a>>> {
+    let mut calls = Vec::new();
     for _ in 0..DEPTH_MAX {
         let inlined_call = func.inlined_call(offset);
-        let name = match inlined_call {
+        let function = match inlined_call {
             Some(call) => func.inlined_name(call)?,
             None => func.name()?,
         };
-        frames.extend(names::source_frame(main_module, name, func.file(offset)?, func.line(offset)?));
+        calls.push(GoCall { function, file: func.file(offset)?, line: func.line(offset)? });
 
         let Some(call) = inlined_call else { break };
         offset = func.caller_offset(call)?;
     }
-    Some(())
+    Some(calls)
+}
+
+/// The tables of Go's runtime, for a debugger. They also describe the functions that have no DWARF.
+pub struct GoSymbols(Tables);
+
+impl GoSymbols {
+    /// Searches the memory of a process for them. All processes of its program have them in the same place.
+    #[must_use]
+    pub fn find(memory: &[u8]) -> Option<Self> {
+        Tables::find(memory).map(Self)
+    }
+
+    /// Returns the name of the function that a pc belongs to.
+    #[must_use]
+    pub fn function_name<'a>(&self, memory: &'a [u8], pc: u64) -> Option<&'a str> {
+        self.0.find_func(Memory(memory), pc)?.name()
+    }
+
+    /// Returns the calls at a return address or at the start of a function, the innermost first.
+    #[must_use]
+    pub fn calls<'a>(&self, memory: &'a [u8], pc: u64) -> Option<Vec<GoCall<'a>>> {
+        source_calls(&self.0.find_func(Memory(memory), pc)?, (pc & 0xffff).saturating_sub(1))
+    }
 }

@@ -102,7 +102,7 @@ fn build_for_coverage(
     let package = package.clone();
     Box::new(move |_name| {
         // `true` builds the tests of the package.
-        let build = go.build_for_debugger(&package, &flags, true, Variant::LinesOnly);
+        let build = go.build_for_debugger(&package, &flags, true, Variant::LinesOnly, &[]);
         let mut build = build.map_err(|failure| Error::Build(failure.0))?;
         for other in &mut build.packages {
             other.is_own &= counts_all_packages || other.folder == package.folder;

@@ -60,8 +60,9 @@ impl<'a> LastTest<'a> {
     }
 }
 
-/// A function that builds the named test program for the debugger.
-pub(crate) type BuildTest<'a> = Box<dyn Fn(&str, Variant) -> Result<raftbox_toolchain::debug::DebugBuild, Error> + 'a>;
+/// A function that builds the named test program for the debugger. Its last argument has the values of `--in`.
+pub(crate) type BuildTest<'a> =
+    Box<dyn Fn(&str, Variant, &[String]) -> Result<raftbox_toolchain::debug::DebugBuild, Error> + 'a>;
 
 /// The programs of a command that repeats a seed of tests.
 struct BuiltTests<'a> {
@@ -81,9 +82,9 @@ fn build_go_tests<'a>(tests: &GoTests, environment: &'a Environment) -> Result<O
     Ok(Some(BuiltTests {
         binaries: vec![binary],
         variants: vec![Variant::Unoptimised, Variant::Optimised],
-        build: Box::new(move |_, variant| {
+        build: Box::new(move |_, variant, included| {
             // `true` builds the tests of the package, and not its program.
-            go.build_for_debugger(&package, &flags, true, variant).map_err(|failure| Error::Build(failure.0))
+            go.build_for_debugger(&package, &flags, true, variant, included).map_err(|failure| Error::Build(failure.0))
         }),
     }))
 }
@@ -93,6 +94,8 @@ fn build_rust_tests(cargo_words: Vec<String>, environment: &Environment) -> Resu
         binaries: build_cargo_tests(Path::new("."), &cargo_words, environment, &mut io::sink())?,
         // Tests are not optimised, unless the user asks for that.
         variants: vec![Variant::Unoptimised, Variant::LinesOnly],
-        build: Box::new(move |name, variant| build_cargo_test_for_debugger(&cargo_words, name, variant, environment)),
+        build: Box::new(move |name, variant, _| {
+            build_cargo_test_for_debugger(&cargo_words, name, variant, environment)
+        }),
     })
 }

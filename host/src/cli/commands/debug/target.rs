@@ -131,7 +131,7 @@ fn find_in_tests<'a>(
 
     let key = format!("{} {program} {:?} {title}", failure.runs, runner.binary.settings.environment);
     let subject = runner.into_subject(seed, test.as_deref())?;
-    let build: Build<'a> = Box::new(move |variant| Ok(vec![build(&name, variant)?]));
+    let build: Build<'a> = Box::new(move |variant, included| Ok(vec![build(&name, variant, included)?]));
     Ok(Found {
         target: Target { subject, key, variants, build, compile: compile_programs(environment) },
         title,
