@@ -613,3 +613,14 @@ fn a_saved_run_needs_neither_its_programs_nor_their_files() {
         assert!(code == 2 && said.contains(why), "{said}");
     }
 }
+
+#[test]
+fn an_endless_loop_is_told_from_another_trap() {
+    for (code, is_endless) in [("(loop (br 0))", true), ("unreachable", false)] {
+        let mut kind = program(&format!(r#"(func (export "_start") {code})"#));
+        kind.settings.work = 1_000_000;
+        let (_, simulation) = simulate(&[kind], "nodes = 1", 0);
+        let rulings = simulation.record().rulings();
+        assert_eq!(rulings[0].breach().map(Breach::is_endless_loop), Some(is_endless), "{rulings:?}");
+    }
+}
