@@ -124,6 +124,20 @@ fn a_failure_counts_more_than_an_interrupt() {
 }
 
 #[test]
+fn a_running_search_prints_its_first_failure_unless_it_is_quiet() {
+    let folder = tempfile::tempdir().unwrap();
+    let scenario = folder.path().join("unmet.toml").display().to_string();
+    fs::write(&scenario, "for = '1s'\nexpect.facts = ['elections = 9']").unwrap();
+
+    let mut hunt = Hunt::start(&[&scenario, "--budget", "24h", "--jobs", "1"]);
+    hunt.signal_after(" s, still searching: seed 0 fails: ", "INT");
+    assert_eq!(hunt.end().1, 1);
+
+    let (text, code) = Hunt::start(&[&scenario, "--budget", "2s", "--jobs", "1", "--quiet"]).end();
+    assert!(code == 1 && !text.contains("seed 0 fails"), "{code}: {text}");
+}
+
+#[test]
 fn an_interrupted_search_prints_the_causes_that_it_has_held_back() {
     let folder = tempfile::tempdir().unwrap();
     let [scenario, ledger] = ["unmet.toml", "a.jsonl"].map(|name| folder.path().join(name).display().to_string());

@@ -1,4 +1,4 @@
-//! Tests `--budget` of searches, `shrink` and `keep`. `host/tests/signals.rs` ends the last two with Ctrl-C.
+//! Tests `--budget` of searches, `shrink` and `keep`.
 //!
 //! No test depends on the speed of the machine: a budget of `0s` is used up at once, and one of `1h` never is. The
 //! server of a `Project` fails after a crash.

@@ -41,12 +41,14 @@ fn messages(search: &Value) -> Vec<&str> {
 fn ends_early(folder: &Folder) -> bool {
     let cluster = Cluster::open(folder.path("c.toml")).unwrap();
     let summary = cluster.search(0..2).run().unwrap();
+    let mut whole_events = 0;
     for seed in 0..2 {
         let whole = cluster.run(seed).unwrap();
         assert_eq!(summary.failed.get(&seed).map(|failures| &failures[0]), whole.failures().first());
-        assert!(summary.tally.shortened.get(&seed).is_none_or(|events| *events < whole.events));
+        whole_events += whole.events;
     }
-    !summary.tally.shortened.is_empty()
+    assert_eq!(summary.tally.shortened.is_empty(), summary.events == whole_events);
+    summary.events < whole_events
 }
 
 #[test]
@@ -114,17 +116,50 @@ fn a_run_waits_for_the_result_of_an_earlier_request() {
 }
 
 #[test]
-fn a_shortened_run_counts_only_its_own_faults_also_in_a_merge() {
+fn a_shortened_run_counts_only_its_own_faults() {
     let crash = |at| format!("[[step]]\nat = '{at}'\ndo = 'crash'\nnode = 'S2'\n");
     let folder = two_panics(&[crash("500ms"), crash("40s")].concat());
-    let search = folder.json("hunt @c.toml --seeds 0..2 --ledger @a.jsonl");
-    let merged = folder.json("merge @a.jsonl");
-    assert_eq!((&merged["shortened"], &merged["scope"]), (&2.into(), &search["scope"]));
-
     let summary = Cluster::open(folder.path("c.toml")).unwrap().search(0..2).run().unwrap();
     let scope = summary.scope();
     let steps = Vec::from_iter(scope.items(raftbox_tools::scope::Topic::Step).map(|(_, item)| item.count));
     assert_eq!((steps, scope.gaps()), (vec![2, 0], Vec::new()));
+}
+
+#[test]
+fn a_ledger_has_the_measurements_of_failing_seeds() {
+    let folder = two_panics("");
+    assert!(folder.json("hunt @c.toml --seeds 0..2 --ledger @a.jsonl")["shortened"].is_null());
+    let (said, _) = folder.command("merge @a.jsonl --measure");
+    assert!(said.contains("2 runs, in simulated time") && !said.contains("not measured"), "{said}");
+}
+
+#[test]
+fn the_artifacts_explain_the_whole_run_of_a_shortened_seed() {
+    let folder = two_panics("client.wasm = 'client.wasm'");
+    folder.write("client.wasm", printer(&[(59_000, "done")], ""));
+    let (said, _) = folder.command("test @c.toml --seeds 0..2 --artifacts @ci");
+    let report = folder.read("ci/failure.md");
+    assert!(said.contains("ended this run early") && report.contains("panic: early"), "{said}");
+    assert!(!report.contains("ended this run early"), "{report}");
+}
+
+#[test]
+fn two_leaders_end_a_run_only_if_they_are_certainly_in_one_group() {
+    let start = |group, id| format!("@raft ?{group} {id} start tap=a term=0 index=0 log-term=0");
+    let second_node = start(2, 3);
+    for (voters, is_early) in [(["1,2", "1,2"], true), (["1", "2"], false)] {
+        let [one, other] = [1, 2].map(|id| {
+            [
+                start(1, id),
+                format!("@raft ?1 {id} members voters={}", voters[id - 1]),
+                format!("@raft ?1 {id} leader term=1"),
+            ]
+        });
+        // The second node of S2 shows that a process runs several groups. Only nodes that name each other are one then.
+        let other = [(0, &*other[0]), (0, &other[1]), (1_000, &other[2]), (50_000, &second_node)];
+        let folder = cluster("", [(&[(0, &one[0]), (0, &one[1]), (500, &one[2])], IDLE), (&other, IDLE)]);
+        assert_eq!(ends_early(&folder), is_early);
+    }
 }
 
 #[test]

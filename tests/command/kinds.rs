@@ -101,19 +101,15 @@ fn a_seed_has_one_digest_and_one_failure_everywhere() {
     for (input, searches) in [("@guests.toml", &["hunt"][..]), ("@servers.toml", &["hunt", "cluster"])] {
         let (said, _) = folder.command(&format!("run {input} --seed 3 --format json"));
         let run: serde_json::Value = serde_json::from_str(&said).unwrap();
-        for (search, flags) in searches
-            .iter()
-            .flat_map(|tool| ["3..4", "3..4 --quiet", "2..5", "2..5 --run-to-end"].map(|flags| (tool, flags)))
+        for (search, flags) in
+            searches.iter().flat_map(|tool| ["3..4", "3..4 --quiet", "2..5"].map(|flags| (tool, flags)))
         {
             folder.write("a.jsonl", "");
             folder.command(&format!("{search} {input} --ledger @a.jsonl --seeds {flags}"));
             let ledger = folder.read("a.jsonl");
             let line = ledger.lines().find(|line| line.contains("\"seed\":3,")).unwrap();
             let line: serde_json::Value = serde_json::from_str(line).unwrap();
-            // A search ends the run of the servers at their first failure.
-            let is_whole = (input, flags) != ("@servers.toml", "2..5");
-            assert_eq!(line["counts"]["shortened"].is_null(), is_whole, "{search} {input} {flags}");
-            assert_eq!(line["digest"] == run["digest"], is_whole, "{search} {input} {flags}");
+            assert_eq!(line["digest"], run["digest"], "{search} {input} {flags}");
             let (stored, printed) = (&line["broken"][0], &run["failures"][0]);
             assert_eq!((&stored["property"], &stored["event"]), (&printed["property"], &printed["event"]));
         }

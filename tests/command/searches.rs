@@ -106,7 +106,9 @@ fn merged_shards_give_the_report_of_one_machine() {
         let folder = Folder::new();
         folder.server(&[&panic("first", 1), &panic("second", 2), "", "", ""]);
         assert_eq!(folder.command(&format!("{search} @{input} --pack @a.pack")).1, 0);
-        let whole = |input: &str, flags: &str| folder.command(&format!("{search} @{input} --seeds 0..10{flags}"));
+        // With a ledger, each seed runs to its end.
+        let whole =
+            |input: &str, flags: &str| folder.command(&format!("{search} @{input} --seeds 0..10 --run-to-end{flags}"));
         let from_sources = whole(input, " --quiet").0.replace(input, "a.pack");
         std::fs::remove_file(folder.path("server.wasm")).unwrap();
         assert_eq!(whole("a.pack", " --quiet").0.replace(input, "a.pack"), from_sources);

@@ -130,7 +130,7 @@ fn an_array_with_a_cancelled_task_resumes_and_gives_the_result_of_one_machine() 
     assert!(code != 0 && said.contains("run the same command again for --shard 2/3"), "{said}");
     submit();
     for (name, search) in SEARCHES {
-        let alone = command(&format!("{search} --quiet --verbose"));
+        let alone = command(&format!("{search} --quiet --verbose --run-to-end"));
         assert!(alone.1 == 1 && alone.0.contains("✗ seed "), "{}", alone.0);
         assert_eq!(merge(name), alone);
     }

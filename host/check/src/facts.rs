@@ -42,7 +42,7 @@ mod stuck_follower;
 mod tests;
 mod twins;
 
-use crate::{Ruling, Status};
+use crate::{Breach, Ruling, Status};
 pub(crate) use leaders::StablePeriod;
 use machines::Machines;
 use raftbox_event::{EventNumber, NodeId, SERVERS_MAX, node_index, printable};
@@ -124,6 +124,16 @@ pub struct JudgedFacts {
     pub(crate) rescues: Vec<Rescue>,
     /// Whether further facts of the same nodes can switch no rule on or off.
     pub(crate) has_fixed_rules: bool,
+    /// The first event from which later facts can show that nodes of several groups were taken for one.
+    ambiguous_since: Option<EventNumber>,
+}
+
+impl JudgedFacts {
+    /// Whether a violation may only seem to be one, because its nodes belong to different groups.
+    pub(crate) fn may_mix_groups(&self, breach: &Breach) -> bool {
+        !rulings::SINGLE_NODE_RULES.contains(&&*breach.property)
+            && self.ambiguous_since.is_some_and(|since| since <= breach.event)
+    }
 }
 
 impl RaftFacts {
@@ -171,7 +181,8 @@ impl RaftFacts {
         };
 
         let has_fixed_rules = groups.iter().all(|group| rulings::are_rules_fixed(self, group));
-        let mut result = JudgedFacts { has_fixed_rules, ..JudgedFacts::default() };
+        let ambiguous_since = groups.iter().filter_map(groups::FactGroup::ambiguous_since).min();
+        let mut result = JudgedFacts { has_fixed_rules, ambiguous_since, ..JudgedFacts::default() };
         for group in &groups {
             rulings::judge_group(&mut result, self, group);
             if group.is_judged_together() {

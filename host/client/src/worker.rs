@@ -304,10 +304,6 @@ impl Client<'_> {
         }
 
         let outcome = self.workload.complete(operation, final_step, reply, text);
-        // An adapter can still hang or end, which also leaves the run without a result.
-        let doubts_history = self.config.protocol.is_adapter() || self.config_error().is_some();
-        self.process.set_doubts_history(doubts_history);
-
         let mut fields = String::new();
         if *reply == Reply::Mismatch {
             fields += self.mismatch_field(operation, received);

@@ -58,8 +58,6 @@ use raftbox_sim::world::injector::Injector;
 use raftbox_sim::world::turn::Turn;
 use simulated::{Input, SharedTurnSlot, SimulatedMachine, TurnSlot};
 use std::rc::Rc;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 
 /// Makes this crate, which is built with optimisation, compile the simulator's main loop for programs. `instances.rs`
@@ -118,7 +116,6 @@ impl Engine<Turn> for Programs {
             kind_index,
             slot: SharedTurnSlot::default(),
             state: State::Off,
-            doubts_history: Arc::default(),
         })
     }
 
@@ -157,8 +154,6 @@ pub struct ProgramNode {
     witness: Option<Witness>,
     slot: SharedTurnSlot,
     state: State,
-    /// The built-in client sets this while it may still withdraw its history.
-    doubts_history: Arc<AtomicBool>,
 }
 
 impl ProgramNode {
@@ -210,7 +205,6 @@ impl ProgramNode {
         process.kernel.machine = Some(Box::new(machine));
         process.kernel.interrupter.records_coverage = false;
         process.witness.clone_from(&self.witness);
-        process.doubts_history = Some(Arc::clone(&self.doubts_history));
         if is_server(node) {
             process.census = kind.program.unwinder().map(|unwinder| Box::new(CensusTaker::new(unwinder)));
         }
@@ -333,10 +327,6 @@ impl Node<Turn> for ProgramNode {
     fn save(&mut self) {}
 
     fn restore(&mut self, (): &()) {}
-
-    fn doubts_its_history(&self) -> bool {
-        self.doubts_history.load(Ordering::Relaxed)
-    }
 
     fn inspect(&mut self) -> Option<String> {
         None

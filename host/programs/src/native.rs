@@ -28,7 +28,6 @@ use raftbox_observe::roster::Roster;
 use raftbox_scenario::ProgramBoot;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 /// A program that is Rust code of the host. It must take all its time and randomness from its process.
 pub trait NativeProgram: Send + Sync {
@@ -112,13 +111,6 @@ impl NativeProcess {
     /// Writes to the standard output.
     pub fn print(&mut self, bytes: &[u8]) -> SyscallResult {
         self.process.print(bytes)
-    }
-
-    /// Says whether the program may still withdraw the history that it has printed. That is no event.
-    pub fn set_doubts_history(&mut self, doubts: bool) {
-        if let Some(flag) = &self.process.doubts_history {
-            flag.store(doubts, Ordering::Relaxed);
-        }
     }
 
     /// Prints a line that is marked as a message of raftbox.

@@ -182,11 +182,6 @@ pub trait Node<H: Host>: Sized {
         None
     }
 
-    /// Whether it is a client that may still withdraw its history, because it may have misread the replies.
-    fn doubts_its_history(&self) -> bool {
-        false
-    }
-
     /// Copies the state of another node of the same guest into this node.
     fn copy(&mut self, other: &mut Self) {
         self.restore(&other.save());

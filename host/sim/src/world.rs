@@ -300,12 +300,6 @@ impl<E: Engine<Turn>> World<E> {
         self.slots.iter_mut().map(|slot| slot.live_guest()?.fingerprint()).collect()
     }
 
-    /// Whether a client may still withdraw its history. No event shows that until the client ends.
-    #[must_use]
-    pub fn is_history_doubted(&self) -> bool {
-        self.slots.iter().any(|slot| slot.guest.doubts_its_history())
-    }
-
     fn turn(&mut self) -> &mut Turn {
         self.turn.as_mut().expect("the turn is over")
     }

@@ -209,7 +209,7 @@ impl Cluster {
                 &built.header(seed),
                 breach,
                 &outcome.broken,
-                None,
+                false,
                 &self.environment,
                 &ENDS_SEEDS,
             )?)

@@ -97,20 +97,20 @@ impl Nodes {
 
     /// Returns the account of a failure of a plan. Returns `None` if `interrupted` became true.
     ///
-    /// `shortened_to` is the number of events of the run that has these `failures`, if a search has ended it early.
+    /// `is_shortened` says whether a search has ended the run early, so that it can lack later `failures`.
     pub(crate) fn account(
         &self,
         header: &Header,
         breach: &Breach,
         failures: &[Failure],
-        shortened_to: Option<u64>,
+        is_shortened: bool,
         environment: &Environment,
         interrupted: &AtomicBool,
     ) -> Result<Option<FailureAccount>, Abort> {
         // Find the last event that the account needs. For linearizability, later answers can show that an operation
         // took effect. For other properties, it is the first harm that a client saw, or else the violation itself.
         let last_event = if breach.property == LINEARIZABILITY {
-            shortened_to.map_or(EventNumber::MAX, |events| EventNumber::new(events - 1))
+            EventNumber::MAX
         } else {
             FailureAccount::harm_of(breach, failures).unwrap_or(breach).event
         };
@@ -120,7 +120,7 @@ impl Nodes {
 
         let events = &|| Box::new(trace.iter()) as Events<'_>;
         let mut account = self.account_from_events(header, events, breach, failures, logged.0, environment)?;
-        if shortened_to.is_some() {
+        if is_shortened {
             account.note_early_end(failures);
         }
         self.try_ext4(header, &mut account, interrupted)?;

@@ -139,7 +139,7 @@ impl Nodes {
                     }
                     Some(account)
                 }
-                None => self.account(header, breach, failures, None, environment, &ENDS_SEEDS)?,
+                None => self.account(header, breach, failures, false, environment, &ENDS_SEEDS)?,
             };
 
             // An interrupt leaves an account unfinished. The events are still worth saving.

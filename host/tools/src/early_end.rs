@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! event  4,000   no violation
-//! event  8,000   a wrong answer at event 7,900, but a write from before it has no result yet
+//! event  8,000   a term has fallen at event 7,900, but a write from before that has no result yet
 //! event  8,700   an election later: the write has timed out, so the run ends
 //! ```
 //!
@@ -17,8 +17,8 @@
 //! reports follow a wrong step to its harm.
 
 use crate::shrink::WantedViolation;
-use raftbox_check::programs::{Interim, PROGRAMS, Programs};
-use raftbox_check::{Breach, LINEARIZABILITY, Ruling};
+use raftbox_check::programs::{PROGRAMS, Programs};
+use raftbox_check::{Breach, Ruling};
 use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
 use raftbox_scenario::Scenario;
@@ -68,12 +68,8 @@ impl<'a> Lookout<'a> {
     }
 
     /// Returns the reason to end the run after its last step, if there is one.
-    pub(crate) fn check<E: Engine<Turn>>(&mut self, simulation: &mut Simulation<E>) -> Option<CertainViolation> {
-        if !self.take_due(simulation.record()) {
-            return None;
-        }
-        let is_history_doubted = simulation.world().is_history_doubted();
-        self.look(simulation.record(), is_history_doubted)
+    pub(crate) fn check(&mut self, record: &Record) -> Option<CertainViolation> {
+        if self.take_due(record) { self.look(record) } else { None }
     }
 
     /// Whether a look is due. If so, it counts as done.
@@ -107,7 +103,7 @@ impl<'a> Lookout<'a> {
         new_known_exits.count() < new_count
     }
 
-    fn look(&mut self, record: &Record, is_history_doubted: bool) -> Option<CertainViolation> {
+    fn look(&mut self, record: &Record) -> Option<CertainViolation> {
         let programs = record.checkers.programs()?;
         let interim = programs.interim();
         let mut rulings = interim.rulings();
@@ -122,7 +118,7 @@ impl<'a> Lookout<'a> {
         };
 
         // An earlier violation must be certain too, or the whole run could have another first failure.
-        let is_certain = |breach: &Breach| is_certain(&interim, breach, is_history_doubted);
+        let is_certain = |breach: &Breach| interim.is_certain(breach);
         let mut so_far = violations.iter().filter(|breach| breach.event <= first_wanted.event);
         let can_end = so_far.all(|breach| is_certain(breach) && !self.may_become_known(breach));
         if !can_end || !interim.is_complete_before(first_wanted) {
@@ -147,11 +143,6 @@ impl<'a> Lookout<'a> {
     }
 }
 
-/// A client that may have misread the replies withdraws its whole history at its end.
-fn is_certain(interim: &Interim<'_>, breach: &Breach, is_history_doubted: bool) -> bool {
-    interim.is_certain(breach) && !(is_history_doubted && breach.property == LINEARIZABILITY)
-}
-
 /// Continues a run until a wanted violation is certain, and returns it. Returns `None` if the run has ended first, or
 /// was interrupted.
 pub(crate) fn run_until_certain<E: Engine<Turn>>(
@@ -162,7 +153,7 @@ pub(crate) fn run_until_certain<E: Engine<Turn>>(
 ) -> Result<Option<Breach>, Abort> {
     let mut lookout = Lookout::new(scenario, is_wanted);
     while !is_interrupted() && simulation.step(|_| ())? {
-        if let Some(end) = lookout.check(simulation) {
+        if let Some(end) = lookout.check(simulation.record()) {
             return Ok(Some(end.breach));
         }
     }

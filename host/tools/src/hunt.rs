@@ -179,7 +179,7 @@ pub(crate) fn judge_and_record<E: Engine<Turn>>(
             simulation.forget_events();
         }
         if may_end_early {
-            early_end = lookout.check(&mut simulation);
+            early_end = lookout.check(simulation.record());
         }
     }
 
@@ -205,7 +205,7 @@ fn shortened_outcome<E: Engine<Turn>>(
     script.expectations.results.clear();
 
     tally.conclude(&header.plan, &record.checkers, rulings, Some(&script));
-    tally.mark_shortened(header.plan.seed, record.trace.events());
+    tally.mark_shortened(header.plan.seed);
     Outcome { tally, ..Outcome::from_rulings(header, record, rulings, Some(&[])) }
 }
 

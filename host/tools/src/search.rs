@@ -111,11 +111,12 @@ impl Settings {
         Ok(())
     }
 
-    /// A single seed runs to its end, because it is the way to see a whole run.
+    /// A single seed runs to its end, because it is the way to see a whole run. A ledger has the digest and the
+    /// measurements of each whole run.
     fn run_mode(&self) -> RunMode {
         if self.twice {
             RunMode::Twice
-        } else if self.runs_to_end || self.seeds.end.saturating_sub(self.seeds.start) == 1 {
+        } else if self.runs_to_end || self.ledger.is_some() || self.seeds.end.saturating_sub(self.seeds.start) == 1 {
             RunMode::ToEnd
         } else {
             RunMode::UntilViolation

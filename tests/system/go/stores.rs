@@ -120,23 +120,6 @@ fn the_correct_store_passes() {
 }
 
 #[test]
-fn a_search_ends_a_run_after_a_wrong_answer_unless_the_client_may_have_misread_it() {
-    let search = |changes: &[(&str, &str)], flags: &[&str]| {
-        let (said, code) = run(changes, &[&["--seeds=0..2", "--format=json", "--quiet"], flags].concat());
-        (serde_json::from_str::<Value>(said.lines().next_back().unwrap()).unwrap(), code)
-    };
-
-    let bug = [("\"{node}\"", "\"{node}\", \"cas-never-compares\"")];
-    let [(short, _), (whole, _)] = [search(&bug, &[]), search(&bug, &["--run-to-end"])];
-    assert!(short["shortened"] == 2 && short["events"].as_u64() < whole["events"].as_u64(), "{short}");
-    assert_eq!(short["causes"][0]["event"], whole["causes"][0]["event"]);
-
-    // The client takes each successful compare-and-set for a mismatch, so later reads look wrong.
-    let (misread, code) = search(&[("cas = \"PUT", "mismatch = [200]\ncas = \"PUT")], &[]);
-    assert!(code == 3 && misread["shortened"].is_null(), "{misread}");
-}
-
-#[test]
 fn a_mistake_in_the_cluster_file_is_no_violation_and_no_pass() {
     // Faults never begin. Each row adds one wrong key before `cas`, and must give exit code 3, for no result.
     let calm = ("[faults]", "[faults]\nfrom = '1h'");

@@ -22,7 +22,7 @@ use crate::quorum::Configuration;
 use raftbox_event::{EventNumber, NodeId, SERVERS_MAX};
 use raftbox_observe::EventRef;
 use raftbox_observe::facts::{Change, RaftFact, Start, TapLimit, ids};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Tells the user what raftbox needs to judge a group that has had an override.
 pub(super) const NO_OVERRIDE: &str = "a run in which no rescue replaces the state of a node";
@@ -89,6 +89,29 @@ impl<'a> FactGroup<'a> {
 
     pub(super) fn is_judged_together(&self) -> bool {
         self.needed_to_judge_together.is_none()
+    }
+
+    /// Returns the event from which its steps can still turn out to be those of several groups, if its facts name none.
+    ///
+    /// A second node in one process separates the nodes that do not name each other. And a node that seems to restart
+    /// can be the twin of one that starts later.
+    pub(super) fn ambiguous_since(&self) -> Option<EventNumber> {
+        if self.name.is_some() {
+            return None;
+        }
+
+        let mut id_sets = UnionFind::default();
+        for step in &self.steps {
+            for peer in mentioned_ids(&step.change) {
+                id_sets.union(step.life.id, peer);
+            }
+        }
+        if BTreeSet::from_iter(self.nodes.keys().map(|id| id_sets.find(id))).len() > 1 {
+            return Some(EventNumber::FIRST);
+        }
+
+        let mut started_ids = BTreeSet::new();
+        lives(&self.steps).find(|life| !started_ids.insert(life.id)).map(|life| life.began.number())
     }
 
     /// Returns the number of an ID, or 0 if no member has it.

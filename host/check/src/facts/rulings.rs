@@ -27,7 +27,8 @@ const GUEST_ONLY_RULES: [&str; 6] =
 /// libraries omit the members in an entry.
 const UNCONFIRMABLE_RULES: [&str; 4] = ["state-machine-safety", "snapshot-safety", "members-follow-log", "notes"];
 /// The rules that need only the facts of one node.
-const SINGLE_NODE_RULES: [&str; 4] = ["term-monotonic", "leader-append-only", "commit-monotonic", "saved-before-reply"];
+pub(super) const SINGLE_NODE_RULES: [&str; 4] =
+    ["term-monotonic", "leader-append-only", "commit-monotonic", "saved-before-reply"];
 /// The rules that need the syncs of a disk.
 const DURABILITY_RULES: [&str; 3] = ["saved-before-reply", "commit-is-durable", "durable-state-monotonic"];
 

@@ -99,8 +99,6 @@ pub struct Judgement<'a> {
     pub first_values: Vec<(&'a [u8], &'a [u8])>,
     /// The registers and collections.
     pub objects: Vec<Object>,
-    /// Whether its violation needs the assumption that the servers start without data.
-    pub(crate) assumes_no_old_data: bool,
 }
 
 impl Recorded {
@@ -145,7 +143,6 @@ impl Recorded {
         if matches!(checked.report.verdict, Verdict::Not(_)) {
             judgement.checked = checked;
             judgement.inconclusive_reason = None;
-            judgement.assumes_no_old_data = true;
         }
         judgement
     }
@@ -266,7 +263,7 @@ fn judge_keys<'a>(
         Verdict::Linearizable => guess.or_else(|| missing_evidence(history, is_unknown.then_some(keys))),
         _ => None,
     };
-    Judgement { checked, inconclusive_reason, first_values, objects: Vec::new(), assumes_no_old_data: false }
+    Judgement { checked, inconclusive_reason, first_values, objects: Vec::new() }
 }
 
 /// Finds the first key that needs a first value which operations of the history write, or would have written.

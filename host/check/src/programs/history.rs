@@ -165,7 +165,7 @@ impl PrintedHistory {
         };
 
         let unfiltered = self.remove_allowed_stale_reads(&mut recorded.history, some_may_lag);
-        let Judgement { checked, mut inconclusive_reason, assumes_no_old_data, .. } = if clients.write_only_new_values {
+        let Judgement { checked, mut inconclusive_reason, .. } = if clients.write_only_new_values {
             recorded.judge_without_old_data()
         } else {
             recorded.judge(None, Options::default(), &|| false)
@@ -195,20 +195,13 @@ impl PrintedHistory {
             },
         };
 
-        // The user's own client can still print an unreadable entry. A collection is judged as a whole, and so are
-        // stale reads. A later violation that needs no assumption replaces one that does.
-        let has_collections = recorded.has_collections();
-        let is_violation_final =
-            clients.has_built_in && !has_collections && self.final_reads_after.is_none() && !assumes_no_old_data;
-
         Some(JudgedHistory {
             ruling: Ruling::new(LINEARIZABILITY, status).after_examining(count_answers(history)),
             operations: self.with_event_numbers(unfiltered.as_ref().unwrap_or(&history.operations)),
             failed: self.with_event_numbers(recorded.failed()),
             contradiction,
             may_have_forgotten_owner: false,
-            has_collections,
-            is_violation_final,
+            has_collections: recorded.has_collections(),
             first_open_request: recorded.first_open_request.map(|line| self.event_of_line_or_last(line).number()),
         })
     }
@@ -357,8 +350,6 @@ pub struct JudgedHistory {
     pub(super) may_have_forgotten_owner: bool,
     /// Whether it has a set, a list, a queue or a lock.
     pub(super) has_collections: bool,
-    /// Whether later requests leave its violation as it is.
-    pub(super) is_violation_final: bool,
     /// The event of the first request that has no result yet, not even an unknown one.
     pub(super) first_open_request: Option<EventNumber>,
 }
@@ -373,7 +364,6 @@ impl JudgedHistory {
             contradiction: None,
             may_have_forgotten_owner: false,
             has_collections: false,
-            is_violation_final: false,
             first_open_request: None,
         }
     }

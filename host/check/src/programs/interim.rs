@@ -13,12 +13,13 @@
 //! |---|---|
 //! | the end of a server or of the user's client, an assertion, a rule of Raft in the logs | at once |
 //! | a rule of Raft in the *facts*, the lines in which nodes report their steps | an election later, with taps |
-//! | a wrong answer of a register to the built-in client | when all earlier requests have a result |
 //! | a connected majority that does not answer during the faults | at once |
 //! | any other, such as a member that lags | only at the end of the run |
+//!
+//! A wrong answer is never certain. Any later reply can show that the client has misread the earlier ones.
 
 use super::{ELECTION_SAFETY, JudgedHistory, LIVENESS, PROGRAMS, Programs};
-use crate::{Breach, LINEARIZABILITY, OWN_PROPERTIES, Ruling, STATE_MACHINE_SAFETY, term_monotonic};
+use crate::{Breach, OWN_PROPERTIES, Ruling, STATE_MACHINE_SAFETY, term_monotonic};
 use raftbox_event::{Endpoint, Micros};
 
 /// The state of the checkers in the middle of a run.
@@ -62,7 +63,9 @@ impl Interim<'_> {
         let is_same = |other: &Breach| other.property == breach.property && other.event == breach.event;
         if programs.judged_facts().rulings.iter().filter_map(Ruling::breach).any(is_same) {
             // A rescue can switch the rules off for the whole run.
-            return programs.rescuers.is_empty() && self.has_all_facts_before(breach);
+            return programs.rescuers.is_empty()
+                && self.has_all_facts_before(breach)
+                && !programs.judged_facts().may_mix_groups(breach);
         }
 
         match &*breach.property {
@@ -71,10 +74,6 @@ impl Interim<'_> {
             LIVENESS => {
                 let standstill = programs.majority.as_ref().and_then(|majority| majority.breach());
                 standstill.is_some_and(is_same) && !self.history.as_ref().is_some_and(|history| history.has_collections)
-            }
-            LINEARIZABILITY => {
-                let is_final = self.history.as_ref().is_some_and(|history| history.is_violation_final);
-                is_final && self.has_all_results_before(breach)
             }
             OWN_PROPERTIES | ELECTION_SAFETY | STATE_MACHINE_SAFETY | term_monotonic::NAME => true,
             _ => false,

@@ -142,7 +142,7 @@ fn search(
         subject: Some(built.nodes.describe()),
         threads: Some(execution.threads()),
         warnings: hints::setting_warnings(&built.scenario, &built.changes, explainer.environment),
-        is_quiet: request.is_quiet && request.tool == Tool::Hunt,
+        is_quiet: request.is_quiet,
         shows_run: printed_run.is_some(),
         has_outcome,
         has_table: request.measuring.is_wanted(),

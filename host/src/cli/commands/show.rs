@@ -180,7 +180,7 @@ fn explain(
     {
         return Ok((shrunk_header, seed_account));
     }
-    let seed_account = explainer.explain_violation(header.clone(), breach, &failures, None)?;
+    let seed_account = explainer.explain_violation(header.clone(), breach, &failures, false)?;
     Ok((header, seed_account.ok_or_else(|| Error::File("interrupted before the picture was drawn".into()))?))
 }
 

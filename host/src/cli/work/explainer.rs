@@ -47,8 +47,8 @@ pub(crate) struct Case<'a> {
     pub(crate) breach: &'a Breach,
     /// All failures of its run.
     failures: &'a [Failure],
-    /// The number of events of that run, if a search has ended it early.
-    shortened_to: Option<u64>,
+    /// Whether a search has ended that run early.
+    is_shortened: bool,
     wants_likelihood: bool,
 }
 
@@ -66,7 +66,7 @@ pub(crate) fn cases_of_run<'a>(header: &Header, failures: &'a [Failure], questio
     let mut cases = Vec::new();
     for breach in examples::to_explain_in_run(&header.plan.scenario, failures) {
         let wants_likelihood = questions.likelihood && cases.is_empty();
-        cases.push(Case { header: header.clone(), breach, failures, shortened_to: None, wants_likelihood });
+        cases.push(Case { header: header.clone(), breach, failures, is_shortened: false, wants_likelihood });
     }
     cases
 }
@@ -78,8 +78,8 @@ pub(crate) fn cases_of_search<'a>(built: &Built, summary: &'a Summary, questions
     for (seed, breach) in examples::to_explain(summary, likelihood_seed) {
         let wants_likelihood = likelihood_seed == Some(seed) && cases.is_empty();
         let failures = &summary.failed[&seed];
-        let shortened_to = summary.tally.shortened.get(&seed).copied();
-        cases.push(Case { header: built.header(seed), breach, failures, shortened_to, wants_likelihood });
+        let is_shortened = summary.tally.shortened.contains(&seed);
+        cases.push(Case { header: built.header(seed), breach, failures, is_shortened, wants_likelihood });
     }
     cases
 }
@@ -119,9 +119,9 @@ impl<'a> Explainer<'a> {
         header: Header,
         breach: &Breach,
         failures: &[Failure],
-        shortened_to: Option<u64>,
+        is_shortened: bool,
     ) -> Result<Option<SeedAccount>, Error> {
-        let case = Case { header, breach, failures, shortened_to, wants_likelihood: false };
+        let case = Case { header, breach, failures, is_shortened, wants_likelihood: false };
         Ok(self.explain_cases(&[case], &mut io::sink())?.pop())
     }
 
@@ -146,11 +146,11 @@ impl<'a> Explainer<'a> {
             return Ok(None);
         }
 
-        let Case { header, breach, failures, shortened_to, .. } = case;
+        let Case { header, breach, failures, is_shortened, .. } = case;
         let _progress = self.environment.show_progress(&format!("explaining seed {}", header.plan.seed));
         let grace = (!self.has_built_account).then(|| self.deadline.grace());
         let account =
-            self.nodes.account(header, breach, failures, *shortened_to, self.environment, self.deadline.stop_flag())?;
+            self.nodes.account(header, breach, failures, *is_shortened, self.environment, self.deadline.stop_flag())?;
         drop(grace);
         self.has_built_account = true;
         self.is_out_of_budget |= account.is_none() && interrupts::received().is_none();
@@ -219,7 +219,8 @@ impl<'a> Explainer<'a> {
             seed_account.account.certain = seed_account.likelihood.as_ref().map(Likelihood::words);
         }
 
-        if self.early_end().is_none() {
+        // The cache stands for the whole run of a seed, whose account can have more.
+        if self.early_end().is_none() && !case.is_shortened {
             cached_accounts::keep(self.nodes, header, seed_account, self.environment);
         }
         Ok(())

@@ -80,7 +80,7 @@ impl Observer for Progress<'_, '_> {
     }
 
     fn find(&mut self, seed: u64, failures: &[Failure]) {
-        if !self.printer.shows_run {
+        if !self.printer.shows_run && !self.printer.is_quiet {
             self.findings.add(seed, failures, self.printer.about);
         }
     }

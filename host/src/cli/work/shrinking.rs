@@ -105,7 +105,7 @@ fn explain(explainer: &mut Explainer<'_>, header: &Header, shrunk: &Shrunk) -> R
     let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
     let Some(breach) = breaches.find(|breach| breach.property == shrunk.property) else { return Ok(None) };
     // The first Ctrl-C only ends the shrinking, and its best result still gets an account.
-    let account = nodes.account(header, breach, &failures, None, explainer.environment, &ENDS_SEEDS)?;
+    let account = nodes.account(header, breach, &failures, false, explainer.environment, &ENDS_SEEDS)?;
     let Some(mut account) = account else { return Ok(None) };
     if explainer.early_end().is_some() {
         return Ok(Some(SeedAccount::new(header, account)));

@@ -33,7 +33,7 @@ use raftbox_sim::scheduler::script::{IGNORED, Miss, Origin, Remark};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Counts by name.
 pub type Counts = BTreeMap<String, u64>;
@@ -67,8 +67,8 @@ pub struct Tally {
     pub recorded: Scope,
     /// For a cluster: the measurement of each seed.
     pub measurements: BTreeMap<u64, Measurement>,
-    /// The seeds whose runs a search has ended soon after a violation, each with its number of events.
-    pub shortened: BTreeMap<u64, u64>,
+    /// The seeds whose runs a search has ended soon after a violation.
+    pub shortened: BTreeSet<u64>,
 }
 
 /// The results of the steps of a live run. A replay performs no steps.
@@ -117,9 +117,6 @@ pub(crate) struct StoredTally {
     scope: Scope,
     #[serde(skip_serializing_if = "Option::is_none")]
     measured: Option<Measurement>,
-    /// The number of events, if the run was ended early.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    shortened: Option<u64>,
 }
 
 /// Counts without most of their names: first those of a [`List`] in its order, and then the others by name.
@@ -150,7 +147,6 @@ impl StoredTally {
             runs: 1,
             recorded: self.scope,
             measurements: self.measured.clone().map(|measurement| (seed, measurement)).into_iter().collect(),
-            shortened: self.shortened.map(|events| (seed, events)).into_iter().collect(),
             ..Tally::default()
         }
     }
@@ -225,7 +221,6 @@ impl Tally {
             properties: self.properties.clone().into_iter().collect(),
             ignored: self.ignored.clone().into_iter().collect(),
             measured: self.measurements.values().next().cloned(),
-            shortened: self.shortened.values().next().copied(),
         })
     }
 
@@ -302,8 +297,8 @@ impl Tally {
     }
 
     /// Notes that the concluded run has ended early. Whatever it lacks, the whole run may have.
-    pub(super) fn mark_shortened(&mut self, seed: u64, events: u64) {
-        self.shortened.insert(seed, events);
+    pub(super) fn mark_shortened(&mut self, seed: u64) {
+        self.shortened.insert(seed);
         self.ignored.clear();
         self.recorded.forget_absences();
     }

@@ -53,7 +53,7 @@ pub(super) struct Line {
     #[serde(default)]
     events: u64,
     /// The counts that `raftbox merge` adds up. `counts.scope` is the scope of the seed, and `counts.measured` has its
-    /// measurements. A run that the search has ended early has `counts.shortened` instead, and the digest of that part.
+    /// measurements.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     counts: Option<StoredTally>,
     /// For a test: what this seed covers, unless a lower seed of its search is known to cover it too.

@@ -243,8 +243,8 @@ impl FinishedSearch<'_> {
             && let Some(breach) = first_breach(failures)
             && !accounts.iter().any(|account| account.seed == seed && account.event == breach.event)
         {
-            let shortened_to = summary.tally.shortened.get(&seed).copied();
-            accounts.extend(explainer.explain_violation(built.header(seed), breach, failures, shortened_to)?);
+            let is_shortened = summary.tally.shortened.contains(&seed);
+            accounts.extend(explainer.explain_violation(built.header(seed), breach, failures, is_shortened)?);
         }
 
         *accounts = bug_report::with_commands_and_code(request.bug_report, accounts, built, &|seed| {
