@@ -9,15 +9,56 @@ tap=yes
 # Replaces the dependencies of the module in this folder by those of another version of its server.
 pin() { rm go.mod go.sum && go mod init example.com/servers && go get "$1" && go mod tidy; }
 
-# Creates the folder of a cluster.
-create() {
-  local library=vendor/github.com/hashicorp
+# Applies a script of sed to a file. It fails if the file stays the same, because the cluster would then be another one.
+edit() {
+  sed -i.old -E "$2" "$1"
+  ! cmp -s "$1" "$1.old" || { echo "error: '$2' changes nothing in $1" >&2; return 1; }
+}
+
+# Gives the cluster in this folder the default timeouts of its library. The times in its file grow with them.
+# The raft of etcd has no defaults, so it gets those of etcd. raft-rs gets the tick of its own examples.
+use_default_timeouts() {
+  local file
   case $1 in
-    etcd-3.5.0 | around) cp -R "$root/tests/programs/$1" "$there" ;;
-    tap-*) cp -R "$root/tests/programs/taps/${1#tap-}" "$there/$1" ;;
-    *) "$raftbox" new "$there/$1" --servers "${1%-[0-9]*}" ;;
+    around)
+      edit cluster.toml 's/"-mode=\{mode\}"/&, "-beat=1s"/'
+      edit cluster.toml 's/^timeout = "400ms"/timeout = "4s"/'
+      ;;
+    hashicorp-raft)
+      edit server/main.go 's/timeout = 100 \* time.Millisecond/timeout = time.Second/'
+      edit server/main.go '/config.HeartbeatTimeout, /d'
+      for file in cluster.toml members.toml; do
+        edit $file 's/"([1-9][0-9]*)(m?s)"/"\10\2"/g; s/^settle = .*/settle = "60s"/'
+      done
+      ;;
+    raft-rs-584)
+      edit src/main.rs 's/from_millis\(15\)/from_millis(100)/'
+      edit src/main.rs 's/from_millis\(300\)/from_secs(3)/'
+      edit src/main.rs '/(heartbeat|election)_tick: /d'
+      for file in cluster.toml members.toml; do edit $file 's/"([1-9][0-9]*)(m?s)"/"\10\2"/g'; done
+      ;;
+    tap-raft-rs)
+      edit src/main.rs 's/from_millis\(20\)/from_millis(100)/'
+      edit src/node.rs '/(heartbeat|election)_tick: /d'
+      ;;
+    tap-etcd-raft)
+      edit main.go 's/time.Tick\(40 /time.Tick(100 /'
+      edit main.go 's/(ElectionTick: +)5,/\110,/'
+      ;;
+    *) echo "error: $1 has no default timeouts" >&2 && return 1 ;;
   esac
-  cd "$there/$1"
+}
+
+# Creates the folder of a cluster. The folder `NAME+default` has the cluster NAME with default timeouts.
+create() {
+  local library=vendor/github.com/hashicorp folder=$there/$1
+  set -- "${1%+default}"
+  case $1 in
+    etcd-3.5.0 | around) cp -R "$root/tests/programs/$1" "$folder" ;;
+    tap-*) cp -R "$root/tests/programs/taps/${1#tap-}" "$folder" ;;
+    *) "$raftbox" new "$folder" --servers "${1%-[0-9]*}" ;;
+  esac
+  cd "$folder"
   case $1 in
     etcd-3.5.5) pin go.etcd.io/etcd/server/v3@v3.5.5 && sed -i.old -f "$planted/etcd-3.5.sed" server/main.go ;;
     etcd-3.5.0-example) pin go.etcd.io/etcd/server/v3@v3.5.0 && sed -i.old -f "$planted/etcd-3.5.sed" server/main.go ;;
@@ -41,6 +82,7 @@ create() {
       sed -i.old 's/^\[program\]$/node.planted = "none"\n\n&\nenv.PLANTED = "{planted}"/' ./*.toml
       ;;
   esac
+  [[ $folder != *+default ]] || use_default_timeouts "$1"
   [ "$tap" = yes ] || sed -i.old 's/^\[program\]$/&\ntap = false/' ./*.toml
   # The build is no part of the times.
   "$raftbox" hunt cluster.toml --seeds 0 --quiet || [ $? = 1 ]
