@@ -16,6 +16,7 @@ mod lessons;
 mod library;
 mod limits;
 mod links;
+mod load;
 mod masks;
 mod measure;
 mod odd_calls;

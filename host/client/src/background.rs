@@ -205,7 +205,7 @@ impl BackgroundRequests {
                 if is_comparable && run_info.active_server_indexes().contains(&job.server_index) {
                     None
                 } else {
-                    Some(now + STATE_INTERVAL)
+                    Some(run_info.end_of_background_pause(now, STATE_INTERVAL))
                 }
             }
         }
@@ -316,7 +316,7 @@ impl BackgroundRequests {
 
     fn handle_state_reply(&mut self, job: &mut Job, turn: &mut Turn<'_>, succeeds: bool, text: &str) -> SyscallResult {
         let server = turn.run_info.servers[job.server_index].node;
-        job.next_call_at = turn.process.now() + STATE_INTERVAL;
+        job.next_call_at = turn.run_info.end_of_background_pause(turn.process.now(), STATE_INTERVAL);
         if !succeeds {
             self.last_state_error = Some(format!("s{server}: {}", excerpt(text)));
             return Ok(());

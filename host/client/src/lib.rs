@@ -190,6 +190,8 @@ struct Client<'a> {
     /// A stack of the reads that precede the final operations. It is empty unless the user allows stale reads.
     audit_reads: Vec<AuditRead>,
     last_request_id: u64,
+    /// The time of the last `ok` in its history, or of its start.
+    last_success_at: Nanos,
 
     /// The forms of the replies that counted as successes. If they differ, one may really be a refusal.
     success_forms: SuccessForms,
@@ -227,6 +229,7 @@ impl<'a> Client<'a> {
             delete_attempts_left: if config.tries_default_delete() { DELETE_ATTEMPTS_MAX } else { 0 },
             audit_reads,
             last_request_id: run_info.first_number(),
+            last_success_at: process.now(),
             success_forms: SuccessForms::default(),
             unclear_reply: None,
             last_error: "no server answered".into(),
@@ -272,7 +275,15 @@ impl<'a> Client<'a> {
             }
 
             let wakeup = self.next_wakeup(&workers, now).min(deadline);
+            let last_rush = self.run_info.roster.rushed_at;
             self.sleep_until(wakeup).await?;
+
+            // The simulator asks for a *rush* just before a fault, and after an election.
+            if self.run_info.roster.rushed_at != last_rush {
+                for worker in &mut workers {
+                    worker.rush(self.process.now(), self.run_info.rush_operations);
+                }
+            }
         }
     }
 

@@ -14,6 +14,11 @@ use raftbox_observe::roster::Roster;
 use raftbox_programs::native::{Host, Nanos, NativeBoot, RandomStream};
 use raftbox_scenario::Window;
 
+/// Without a success for `settle` divided by this, the workers search for a server that answers.
+const SILENCE_DIVISOR: u64 = 4;
+/// In that search, the pauses of a worker's round through all servers take at most `settle` divided by this.
+const ROUND_DIVISOR: u64 = 8;
+
 /// The simulator's side of a client's settings. The user's side is [`Config`](crate::Config).
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RunInfo {
@@ -31,6 +36,10 @@ pub(crate) struct RunInfo {
     pub(crate) window: Window,
     /// The factor of the workers' pauses during the faults.
     slowdown: u64,
+    /// A further factor during the faults, for all pauses.
+    stretch: u64,
+    /// The number of operations that a worker sends without those factors, when the simulator asks for a *rush*.
+    pub(crate) rush_operations: u32,
     /// Those of the configured `admin` requests that this run sends.
     pub(crate) enabled_admin_requests: Vec<String>,
     /// The membership of each server, and the state of the operator. The client updates it in each turn.
@@ -53,6 +62,8 @@ impl RunInfo {
             settle: Nanos::saturating_from_micros(scenario.settle),
             window: scenario.window,
             slowdown: scenario.client_slowdown.into(),
+            stretch: scenario.client_stretch.into(),
+            rush_operations: scenario.client_rush,
             enabled_admin_requests: scenario.admin,
             roster: boot.roster,
             has_operator: scenario.operator.is_some(),
@@ -67,10 +78,33 @@ impl RunInfo {
         u64::from(self.client.saturating_sub(1)) * NUMBERS_PER_CLIENT
     }
 
-    /// Returns the time at which a worker's pause ends. `slowdown` never extends it past the end of the faults, so that
-    /// the final operations begin on time.
-    pub(crate) fn end_of_pause(&self, now: Nanos, usual_pause: Nanos) -> Nanos {
-        let slow_end = now + usual_pause * self.slowdown;
+    /// Returns the time at which a worker's pause ends.
+    ///
+    /// The property `liveness` demands a success within most of `settle`, also during the faults. The client's own
+    /// silence must not violate that. So `stretch` applies in full only for a while after the last success.
+    pub(crate) fn end_of_pause(&self, now: Nanos, usual_pause: Nanos, last_success_at: Nanos) -> Nanos {
+        let search_begins = last_success_at + self.settle / SILENCE_DIVISOR;
+        let search_pause = self.settle / ROUND_DIVISOR / self.servers.len().max(1) as u64;
+        let latest = search_begins.max(now + search_pause);
+
+        let unstretched = self.end_of_slow_pause(now, usual_pause, self.slowdown);
+        let stretched = self.end_of_slow_pause(now, usual_pause, self.slowdown * self.stretch);
+        stretched.min(latest).max(unstretched)
+    }
+
+    /// Returns the time at which a reader's pause ends. Liveness does not depend on readers.
+    pub(crate) fn end_of_reader_pause(&self, now: Nanos, usual_pause: Nanos) -> Nanos {
+        self.end_of_slow_pause(now, usual_pause, self.slowdown * self.stretch)
+    }
+
+    /// Returns the time at which the pause between two requests beside the workload ends.
+    pub(crate) fn end_of_background_pause(&self, now: Nanos, usual_pause: Nanos) -> Nanos {
+        self.end_of_slow_pause(now, usual_pause, self.stretch)
+    }
+
+    /// The factor never extends a pause past the end of the faults, so that the final operations begin on time.
+    fn end_of_slow_pause(&self, now: Nanos, usual_pause: Nanos, factor: u64) -> Nanos {
+        let slow_end = now + usual_pause * factor;
         slow_end.min(START + self.heals_after).max(now + usual_pause)
     }
 
@@ -106,5 +140,35 @@ impl RunInfo {
     pub(crate) fn next_server_index(&self, current: usize) -> usize {
         let active = self.active_server_indexes();
         active.iter().copied().find(|index| *index > current).unwrap_or(active[0])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stretched_pause_leaves_time_for_a_success_at_any_server() {
+        let at = |millis| START + Nanos::from_millis(millis);
+        for (stretch, now, last_success_at, expected) in [
+            // Soon after a success, the pause of 200 ms is 4 times `stretch` as long.
+            (4, 60_000, 60_000, 63_200),
+            // It ends at most a quarter of `settle` after that success.
+            (32, 60_000, 60_000, 65_000),
+            (32, 62_000, 60_000, 65_000),
+            // From then on, the two servers share an eighth of `settle`.
+            (32, 70_000, 60_000, 71_250),
+            (1, 70_000, 60_000, 70_800),
+        ] {
+            let run_info = RunInfo {
+                servers: vec![Host { node: 1, ip: 1 }, Host { node: 2, ip: 2 }],
+                heals_after: Nanos::from_secs(170),
+                settle: Nanos::from_secs(20),
+                slowdown: 4,
+                stretch,
+                ..RunInfo::default()
+            };
+            assert_eq!(run_info.end_of_pause(at(now), Nanos::from_millis(200), at(last_success_at)), at(expected));
+        }
     }
 }

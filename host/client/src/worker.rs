@@ -43,6 +43,8 @@ pub(crate) struct Worker {
     /// The end of the pause, or the timeout of the attempt.
     deadline: Nanos,
     task: Task,
+    /// The number of its next pauses that keep their usual length, because of a rush.
+    rushed_pauses: u32,
 }
 
 enum Stage {
@@ -81,7 +83,15 @@ pub(crate) enum Task {
 
 impl Worker {
     pub(crate) fn new(process_number: u64, server_index: usize, task: Task) -> Self {
-        Self { process_number, server_index, idle_socket: None, stage: Stage::Pausing, deadline: Nanos::ZERO, task }
+        Self {
+            process_number,
+            server_index,
+            idle_socket: None,
+            stage: Stage::Pausing,
+            deadline: Nanos::ZERO,
+            task,
+            rushed_pauses: 0,
+        }
     }
 
     pub(crate) fn is_finished(&self) -> bool {
@@ -101,6 +111,28 @@ impl Worker {
     pub(crate) fn end_pause(&mut self, now: Nanos) {
         if matches!(self.stage, Stage::Pausing) && !self.is_pausing_reader() {
             self.deadline = now;
+        }
+    }
+
+    /// Begins a *rush*: it sends this many operations at its full speed, the first of them at once. An operation that
+    /// is under way counts as the first.
+    pub(crate) fn rush(&mut self, now: Nanos, operations: u32) {
+        if !matches!(self.task, Task::Workload | Task::Reader(_)) {
+            return;
+        }
+        self.rushed_pauses = operations.saturating_sub(1);
+        if matches!(self.stage, Stage::Pausing) {
+            self.deadline = self.deadline.min(now);
+        }
+    }
+
+    /// Begins a pause, which lasts until `usual_end` in a rush, and otherwise until `slow_end`.
+    fn begin_pause(&mut self, usual_end: Nanos, slow_end: Nanos) {
+        if self.rushed_pauses > 0 {
+            self.rushed_pauses -= 1;
+            self.deadline = usual_end;
+        } else {
+            self.deadline = slow_end;
         }
     }
 }
@@ -304,6 +336,9 @@ impl Client<'_> {
         }
 
         let outcome = self.workload.complete(operation, final_step, reply, text);
+        if outcome.kind == Completion::Ok {
+            self.last_success_at = self.process.now();
+        }
         let mut fields = String::new();
         if *reply == Reply::Mismatch {
             fields += self.mismatch_field(operation, received);
@@ -379,7 +414,7 @@ impl Client<'_> {
             pause = self.workload.reader_pause(pause);
         }
         reader.task = Task::Reader(state);
-        reader.deadline = self.run_info.end_of_pause(now, pause);
+        reader.begin_pause(now + pause, self.run_info.end_of_reader_pause(now, pause));
     }
 
     /// Chooses the server, the task and the time of a worker's next operation. Returns whether a burst begins.
@@ -408,7 +443,8 @@ impl Client<'_> {
 
         let pause = self.workload.pause(self.is_healed(), has_failed);
         worker.task = Task::Workload;
-        worker.deadline = self.run_info.end_of_pause(now, pause.duration);
+        let slow_end = self.run_info.end_of_pause(now, pause.duration, self.last_success_at);
+        worker.begin_pause(now + pause.duration, slow_end);
 
         // Two other tasks have priority over the workload.
         if self.config.stale_reads && now >= START + self.run_info.heals_after {

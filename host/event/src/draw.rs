@@ -43,6 +43,8 @@ pub enum Concern {
     Setting = 12,
     /// Faults that happen close together.
     Burst = 13,
+    /// The time by which the requests of the built-in client precede a fault.
+    Rush = 14,
 }
 
 /// One step of a strong 64-bit mixer (SplitMix64's finaliser).

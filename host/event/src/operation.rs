@@ -165,6 +165,9 @@ pub enum Operation {
     FailsCall(FileCall, u8),
     /// The run ends, and the server must report its memory, its tasks and its descriptors.
     TakesCensus,
+    /// A fault is about to happen, or a server has won an election. So the built-in client on this machine ends its
+    /// pauses, and sends a few operations at its full speed.
+    Rushes,
 }
 
 /// The tag of `Operation::Orders`. Its binary form ends with the bytes of an `Order` instead of a text.
@@ -240,6 +243,7 @@ impl Operation {
             Self::Move(stage, _) => [19, stage as u8, 0, 0],
             Self::FailsCall(call, nth) => [20, call as u8, nth, 0],
             Self::TakesCensus => [21, 0, 0, 0],
+            Self::Rushes => [22, 0, 0, 0],
         };
         [&head, self.text().as_bytes()].concat()
     }
@@ -279,6 +283,7 @@ impl Operation {
             19 => Self::Move(*MoveStage::ALL.get(usize::from(first))?, text),
             20 => Self::FailsCall(*FileCall::ALL.get(usize::from(first))?, second),
             21 => Self::TakesCensus,
+            22 => Self::Rushes,
             _ => return None,
         })
     }
@@ -321,6 +326,7 @@ impl Operation {
             Self::FailsCall(call, 0) => ("", format!(" will have no failing {}", call.word())),
             Self::FailsCall(call, nth) => ("", format!("'s {} number {nth} from now on will fail", call.word())),
             Self::TakesCensus => ("raftbox counts the resources of ", String::new()),
+            Self::Rushes => ("raftbox asks ", " to send its next operations at once".into()),
         };
         format!("{before}{name}{after}")
     }
@@ -352,6 +358,7 @@ mod tests {
             Operation::Lists(Some((23, Standing::Spare))),
             Operation::FaultsBegin,
             Operation::TakesCensus,
+            Operation::Rushes,
             Operation::Pulls(Lever::Transfer(2), "node-2".into()),
             Operation::Pulls(Lever::Stall(Work::Saving), "".into()),
             Operation::Orders(Order { id: 4, server: 2, key: 1, access: Access::Cas(u64::MAX, 7), insists: true }),

@@ -52,6 +52,7 @@ pub(super) fn is_action_of_raftbox(event: &Event<'_>) -> bool {
             | Operation::Move(..)
             | Operation::FailsCall(..)
             | Operation::TakesCensus
+            | Operation::Rushes
     )
 }
 

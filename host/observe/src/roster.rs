@@ -123,12 +123,14 @@ pub struct Roster {
     pub edition: u32,
     /// The time at which the random faults began, if the operator has announced it.
     pub faults_began: Option<Micros>,
+    /// The last time at which raftbox has asked its own clients to end their pauses.
+    pub rushed_at: Option<Micros>,
 }
 
 impl Default for Roster {
     fn default() -> Self {
         let servers = [1, 2, 3, 4, 5, 6, 7, 8, 9].map(Server::founder);
-        Self { servers, is_busy: false, holds_clients: false, edition: 0, faults_began: None }
+        Self { servers, is_busy: false, holds_clients: false, edition: 0, faults_began: None, rushed_at: None }
     }
 }
 
@@ -151,6 +153,7 @@ impl Roster {
             Operation::IsBusy(is_busy) => self.is_busy = is_busy,
             Operation::HoldsClients(holds) => self.holds_clients = holds,
             Operation::FaultsBegin => self.faults_began = Some(at),
+            Operation::Rushes => self.rushed_at = Some(at),
             Operation::Installs { .. } | Operation::ChangesAddress => self.edition += 1,
             _ => {}
         }

@@ -38,6 +38,10 @@ pub struct ProgramBoot {
     pub admin: Vec<String>,
     /// The factor by which the built-in client's pauses are longer until the faults end.
     pub client_slowdown: u32,
+    /// A further factor, which also applies to the pauses of its requests beside the workload.
+    pub client_stretch: u32,
+    /// The number of operations that each of its workers sends at full speed when raftbox wakes it.
+    pub client_rush: u32,
     /// The machine of the operator, which sends the requests that change the members.
     pub operator: Option<NodeId>,
     /// The keys `operator.join` and `operator.member`: the arguments of a joining server, and the template for one
@@ -123,6 +127,8 @@ impl ProgramBoot {
             window: Window::of(scenario),
             admin: scenario.client.iter().flat_map(|client| &client.admin).map(|admin| admin.request.clone()).collect(),
             client_slowdown: scenario.faults.client_slowdown.first().copied().unwrap_or(1),
+            client_stretch: scenario.faults.client_stretch.unwrap_or(1),
+            client_rush: scenario.faults.client_rush.first().copied().unwrap_or(0),
             operator: scenario.operator_machine(),
             join,
             operated,

@@ -44,8 +44,8 @@ pub(super) const DRIFT_MAX: u32 = 900_000;
 /// The shortest `every` of a fault, and the shortest `period` of a flapping link: 1 ms.
 const INTERVAL_MIN: Span = Span(1_000);
 
-/// The largest factor of `density` and of `client_slowdown`.
-const FACTOR_MAX: u32 = 100;
+/// The largest number in `density` and in the keys for the built-in client.
+pub(crate) const FACTOR_MAX: u32 = 100;
 
 /// A trait that several kinds of faults share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,8 +101,8 @@ macro_rules! faults {
             #[serde(skip_serializing_if = "Option::is_none")]
             pub once: Option<Condition>,
             /// How long your servers take to elect a leader, such as `"400ms"`. The profile `chaos` scales all its
-            /// times by this value. Write `"400ms from 2s"` if the first leader needs 2 s. Only servers have this key.
-            /// Default: measured.
+            /// times by this value. Write `"400ms from 2s"` if the first leader needs 2 s, and `"3200ms for 43s"` to
+            /// end the faults after 43 s. Only servers have this key. Default: measured.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub pace: Option<Pace>,
             /// Whether each seed gets its own mix of faults (swarm testing). Some bugs never show if every kind happens
@@ -120,6 +120,17 @@ macro_rules! faults {
             /// the largest factor. In a cluster with an operator, all other seeds take the smallest. Default: `[1]`.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub client_slowdown: Vec<u32>,
+            /// A further factor for those pauses, in all seeds. It also slows down the requests of `client.state` and
+            /// the transactions of etcd. Default: `1`, or under `chaos` with a pace of 800 ms or more, the pace divided
+            /// by 200 ms.
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub client_stretch: Option<u32>,
+            /// The number of operations that each worker of the built-in client sends at its full speed, just before a
+            /// crash, a pause, a partition or a transfer, and after each election. Each seed draws one number of the
+            /// list, and a seed with moves takes 0. Default: `[0]`, or under `chaos` with a pace of 800 ms or more,
+            /// mostly 2 and sometimes 16.
+            #[serde(skip_serializing_if = "Vec::is_empty")]
+            pub client_rush: Vec<u32>,
             /// Whether the run is a *walk*: random large steps, which follow the steps of the file. Only guests can
             /// walk. A walk can have no kind of random fault except `sites`.
             #[serde(skip_serializing_if = "Not::not")]
@@ -612,7 +623,14 @@ impl Faults {
             }
         }
 
-        for (key, factors) in [("density", &self.density), ("client_slowdown", &self.client_slowdown)] {
+        if let Some(count) = self.client_rush.iter().find(|count| **count > FACTOR_MAX) {
+            return wrong_key("client_rush", format!("client_rush has the number {count}; expected 0 to {FACTOR_MAX}"));
+        }
+        for (key, factors) in [
+            ("density", self.density.as_slice()),
+            ("client_slowdown", self.client_slowdown.as_slice()),
+            ("client_stretch", self.client_stretch.as_slice()),
+        ] {
             if let Some(factor) = factors.iter().find(|factor| !(1..=FACTOR_MAX).contains(*factor)) {
                 return wrong_key(key, format!("{key} has the factor {factor}; expected 1 to {FACTOR_MAX}"));
             }

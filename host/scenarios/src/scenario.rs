@@ -139,6 +139,10 @@ pub struct Scenario {
     /// `["alpha", "beta", "gamma"]`. Spaces separate several names of one machine.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hosts: Option<Hosts>,
+    /// For programs: How long a server must run after `restart` has started it again, before the run can end. Default:
+    /// `"5s"`, or under `chaos` twice the pace if that is longer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stable_uptime: Option<Span>,
 
     // raftbox sets the fields with an *internal* key, which begins with `_`. Run files and packs store them, and no
     // scenario file has them.
@@ -208,6 +212,7 @@ impl Default for Scenario {
             known: Vec::new(),
             limits: None,
             hosts: None,
+            stable_uptime: None,
             election: None,
             has_rules_of_0_1_7: false,
         }

@@ -51,6 +51,12 @@ pub struct Situation {
     /// The factor of `faults.client_slowdown`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_slowdown: Option<u32>,
+    /// The factor of `faults.client_stretch`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client_stretch: Option<u32>,
+    /// The number of `faults.client_rush`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client_rush: Option<u32>,
     /// Replaces `disk.survive`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub survive: Option<Ratio>,
@@ -85,6 +91,8 @@ impl Situation {
             lossy: mixed.network.rates_mut().iter().any(|rate| !rate.is_never()),
             quick: mixed.network.latency != scenario.network.latency,
             client_slowdown: mixed.faults.client_slowdown.first().copied().filter(|factor| *factor > 1),
+            client_stretch: mixed.faults.client_stretch.filter(|factor| *factor > 1),
+            client_rush: mixed.faults.client_rush.first().copied().filter(|count| *count > 0),
             survive: Some(mixed.disk.survive).filter(|survive| *survive != scenario.disk.survive),
             // A seed changes no key of the operator except `gives_up`.
             gives_up: mixed.operator != scenario.operator,
@@ -99,6 +107,8 @@ impl Situation {
         faults.swarm = false;
         faults.density = Vec::from_iter(self.density);
         faults.client_slowdown = Vec::from_iter(self.client_slowdown);
+        faults.client_stretch = self.client_stretch;
+        faults.client_rush = Vec::from_iter(self.client_rush);
         for kind in FaultKind::ALL.iter().filter(|kind| !self.has(**kind)) {
             faults.leave_out(*kind);
         }
@@ -208,5 +218,18 @@ mod tests {
             assert_eq!(mix(&scenario, seed).node, mix(&chaos, 7).node);
         }
         assert_ne!(Situation::of_seed(&chaos, 8).faults, situation.faults);
+    }
+
+    #[test]
+    fn a_situation_has_its_own_load_at_any_pace() {
+        let text = "program.go = '.'\nclient.protocol = 'http'\nprofile = 'chaos'";
+        let slow = Scenario::read_paced("a", text, None, "1600ms".parse().unwrap()).unwrap();
+        let load_of = |situation: Situation| {
+            let mut scenario = slow.clone();
+            situation.apply(&mut scenario);
+            (scenario.faults.client_stretch, scenario.faults.client_rush)
+        };
+        assert_eq!(load_of(Situation::default()), (None, Vec::new()));
+        assert_eq!(load_of(Situation::of_seed(&slow, 0)), (Some(8), mix(&slow, 0).faults.client_rush));
     }
 }

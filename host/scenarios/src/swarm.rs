@@ -88,6 +88,7 @@ enum Purpose {
     Moves = 5,
     Density = 6,
     ClientSlowdown = 7,
+    ClientRush = 8,
 }
 
 /// Returns the random numbers for one choice. `id` distinguishes the choices with the same purpose.
@@ -150,6 +151,8 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     draw_settings(&mut mixed, seed);
     let slowdown = pick(swarm_draw(seed, Purpose::ClientSlowdown, 0), &mixed.faults.client_slowdown);
     mixed.faults.client_slowdown = Vec::from_iter(slowdown.copied());
+    let rush = pick(swarm_draw(seed, Purpose::ClientRush, 0), &mixed.faults.client_rush);
+    mixed.faults.client_rush = Vec::from_iter(rush.copied());
 
     // A walk is a run of random large steps, such as whole elections.
     if scenario.faults.walk {
@@ -374,6 +377,7 @@ fn make_room_for_moves(mixed: &mut Scenario, seed: u64) {
     // Moves send their own requests, so the client's would mostly cost time.
     let slowdown = mixed.faults.client_slowdown.iter().max();
     mixed.faults.client_slowdown = Vec::from_iter(slowdown.copied());
+    mixed.faults.client_rush.clear();
 
     // A move waits for states, so it gets through more of them if each round trip is short.
     if mixed.faults.moves.as_ref().is_some_and(|moves| moves.vary) {
@@ -481,6 +485,11 @@ pub fn describe_mix(scenario: &Scenario, seed: u64) -> String {
         && scenario.client_programs() > 0
     {
         phrases.push(format!("client_slowdown {factor}"));
+    }
+    if let Some(count @ 1..) = mixed.faults.client_rush.first()
+        && scenario.client_programs() > 0
+    {
+        phrases.push(format!("client_rush {count}"));
     }
     if scenario.voters.is_none()
         && let Some(voters) = mixed.voters

@@ -355,6 +355,12 @@ impl<E: Engine<Turn>> World<E> {
             Cause::Operate { node, operation: Operation::TakesCensus } => {
                 self.fill_inbox(node, &|inbox| inbox.wants_census = true)
             }
+            Cause::Operate { node, operation: Operation::Rushes } => {
+                // The client reads the time of the rush from the roster, so it only needs a turn.
+                let now = self.now;
+                self.turn().roster.apply(now, node, &Operation::Rushes);
+                self.fill_inbox(node, &|_| ())
+            }
             _ => Ok(self.apply_without_turn(cause)),
         }
     }

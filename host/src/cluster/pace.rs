@@ -17,6 +17,9 @@
 //! A cluster can take longer to *form*, because its servers join one by one. The probes then crash the leader later,
 //! and the start of the pace is the latest of those crashes, rounded up.
 //!
+//! The probes also count the turns that the servers' own timers begin. If those would make a seed too costly, the pace
+//! gets a shorter length for the faults.
+//!
 //! If the user fixes the pace with its key, one probe still runs. It shows which faults the servers can have.
 
 mod probe;
@@ -32,6 +35,7 @@ use raftbox_event::{Event, Micros, Standing};
 use raftbox_observe::facts::{Change, RaftFact};
 use raftbox_observe::members::NodeSet;
 use raftbox_programs::Questions;
+use raftbox_scenario::step::When;
 use raftbox_scenario::{FaultKind, Faults, OwnFile, Pace, Scenario};
 use raftbox_toolchain::memo::Memo;
 use raftbox_tools::scope::{Absence, Item, Topic};
@@ -42,7 +46,9 @@ use std::sync::atomic::Ordering;
 /// The number of probes. Timeouts are random, so the median counts.
 const PROBES: u64 = 3;
 /// The pace of servers whose elections raftbox cannot measure.
-const ASSUMED_PACE: Pace = Pace { start: 1_000_000, election: 600_000 };
+const ASSUMED_PACE: Pace = Pace { start: 1_000_000, election: 600_000, length: None };
+/// Shortened faults must leave room for this many intervals of each fault and request in the user's file.
+const OCCURRENCES_MIN: u64 = 2;
 
 /// The things that faults can aim at or ask for in these servers.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -151,17 +157,25 @@ pub(super) fn fit(
     report_non_voters(built, &findings, notes)?;
 
     let mut paces = Vec::new();
+    let mut idle_rates = Vec::new();
     let mut formed_late_at = None;
     let mut abilities = Abilities::default();
     for succession in findings.successions {
         match succession {
-            Succession::Measured { start, election, formed_late_at: formed_at, abilities: found } => {
+            Succession::Measured {
+                start,
+                election,
+                formed_late_at: formed_at,
+                idle_turns_per_second,
+                abilities: found,
+            } => {
                 // Only the abilities from the first probe count. A run with a fixed pace has just that probe, and must
                 // get the same faults.
                 if paces.is_empty() {
                     abilities = found;
                 }
-                paces.push(Pace { start, election });
+                paces.push(Pace { start, election, length: None });
+                idle_rates.push(idle_turns_per_second);
                 formed_late_at = formed_late_at.max(formed_at);
             }
             Succession::Missing { by_facts, reign } if needs_successor => {
@@ -189,27 +203,57 @@ pub(super) fn fit(
             built.scenario = assumed_scenario;
         }
     } else {
-        adopt_measured_pace(built, &paces, formed_late_at, scenario_for, notes)?;
+        adopt_measured_pace(built, file, &paces, formed_late_at, median(idle_rates), scenario_for, notes)?;
     }
     built.election_setting = Some(election_setting(abilities.tap.as_deref()));
     abilities.fit(&mut built.scenario, file)
 }
 
+/// Whether raftbox may shorten the faults to this length. It must not if the user has chosen their time, or if a run
+/// could then end before something that the user has asked for.
+fn allows_length(Built { scenario, changes, .. }: &Built, file: OwnFile<'_>, length: Micros) -> bool {
+    let is_set = |key: &str| {
+        let is_within_key = |path: &str| path.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest == ".every");
+        file.has(key) || changes.set.iter().any(|(path, _)| is_within_key(path))
+    };
+    let has_own_window = changes.duration.is_some()
+        || changes.kept.is_some()
+        || ["for", "faults.from", "faults.until", "faults.once"].into_iter().any(is_set);
+    let starts_late = scenario.machines().any(|node| matches!(scenario.start_of(node), Some(When::At(_))));
+    let has_script = starts_late || !scenario.step.is_empty() || scenario.setup.is_some();
+
+    let is_rare = |every: Span| every.0 > length / OCCURRENCES_MIN;
+    let mut faults = scenario.faults.clone();
+    let mut intervals = faults.intervals_mut().into_iter();
+    let has_rare_fault = intervals.any(|(kind, every)| is_rare(*every) && is_set(&format!("faults.{}", kind.key())));
+    let has_rare_request = scenario.client.iter().flat_map(|client| &client.admin).any(|admin| is_rare(admin.every));
+
+    !(has_own_window || has_script || has_rare_fault || has_rare_request)
+}
+
 /// Chooses the pace from those of the probes. `formed_late_at` is the latest time that one has needed to form its
-/// cluster, unless each did so at once.
+/// cluster, unless each did so at once. `idle_rate` is the number of turns that timers begin in a second.
 fn adopt_measured_pace(
     built: &mut Built,
+    file: OwnFile<'_>,
     paces: &[Pace],
     formed_late_at: Option<Micros>,
+    idle_rate: u64,
     scenario_for: &dyn Fn(Pace) -> Result<Scenario, Error>,
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
     let start = median(paces.iter().map(|pace| pace.start).collect());
     let election = median(paces.iter().map(|pace| pace.election).collect());
-    let mut pace = Pace { start, election }.rounded();
+    let mut pace = Pace { start, election, length: None }.rounded();
     if let Some(formed_at) = formed_late_at {
         pace.start = formed_at.next_multiple_of(pace.election);
         writeln!(notes, "chaos: the cluster has formed by {}, so the faults wait for that", seconds(formed_at))?;
+    }
+
+    let shortened = pace.fitted_to_work(idle_rate);
+    if shortened.length.is_some_and(|length| allows_length(built, file, length)) {
+        pace = shortened;
+        writeln!(notes, "chaos: the servers' timers fire {idle_rate} times a second, so the faults end early")?;
     }
 
     built.scenario = scenario_for(pace)?;
@@ -276,8 +320,8 @@ fn record_missing_successor(built: &mut Built) {
     built.scope.add(Topic::Reached, "a successor of a crashed leader", item);
 }
 
-/// Returns the upper median of at least one time.
-fn median(mut times: Vec<Micros>) -> Micros {
-    times.sort_unstable();
-    times[times.len() / 2]
+/// Returns the upper median of at least one number.
+fn median(mut numbers: Vec<u64>) -> u64 {
+    numbers.sort_unstable();
+    numbers[numbers.len() / 2]
 }

@@ -112,7 +112,7 @@ impl Transactions {
             self.record_reply(call.server, revision_at_start, new_value, &body, revisions);
             call.close(process);
         }
-        self.next_request_at = now + rng.duration_within(PAUSE);
+        self.next_request_at = run_info.end_of_background_pause(now, rng.duration_within(PAUSE));
         Ok(())
     }
 

@@ -185,6 +185,11 @@ impl Quantities {
         Self { group, ..self }
     }
 
+    /// The number of elections that a node has won.
+    pub fn elections(&self) -> u64 {
+        self.elections
+    }
+
     /// The node that last became the leader.
     pub fn elected(&self) -> Option<NodeId> {
         self.elected

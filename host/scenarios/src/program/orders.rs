@@ -6,7 +6,7 @@
 
 use crate::step::{Ask, Question, ReadMode};
 use crate::{Program, Scenario, Workload};
-use raftbox_event::{Access, ClientId, Endpoint};
+use raftbox_event::{Access, ClientId, Endpoint, NodeId};
 
 /// The number of the built-in client's registers, unless the file has one.
 pub const DEFAULT_KEYS: u32 = 3;
@@ -21,9 +21,20 @@ impl Scenario {
             return None;
         }
 
+        Some(self.built_in_program_of(client)?.keys.unwrap_or(DEFAULT_KEYS))
+    }
+
+    /// Returns the machines of the clients that are the built-in one.
+    #[must_use]
+    pub fn built_in_client_machines(&self) -> Vec<NodeId> {
+        let clients = (1..=self.client_programs()).filter(|client| self.built_in_program_of(*client).is_some());
+        clients.map(|client| Endpoint::Client(client).program()).collect()
+    }
+
+    /// Returns the program of a client, if that is the built-in one.
+    fn built_in_program_of(&self, client: ClientId) -> Option<&Program> {
         let program = self.possible_programs(Endpoint::Client(client).program()).next()?;
-        let is_built_in = self.built_in_clients().any(|built_in: &Program| std::ptr::eq(built_in, program));
-        is_built_in.then(|| program.keys.unwrap_or(DEFAULT_KEYS))
+        self.built_in_clients().find(|built_in| std::ptr::eq(*built_in, program))
     }
 
     /// Returns the register and the operation of a request.

@@ -4,12 +4,17 @@
 //! The profile assumes elections of 300 ms. For servers that need 600 ms, faults come half as often and last twice as
 //! long. They begin when the first leader is due. Times that the user's own file sets stay as they are.
 //!
+//! Requests cost more CPU time than faults. So for slow servers, the pauses of the built-in client grow too, and it
+//! spends its requests just before faults and after elections.
+//!
 //! Each time of that profile follows the [`Pace`], so another pace moves all faults of all seeds. A measured pace is
 //! therefore [rounded](Pace::rounded) coarsely, and the key `faults.pace` fixes it.
 
+use crate::faults::FACTOR_MAX;
 use crate::library::PROFILES;
 use crate::mistake::Mistake;
 use crate::{OwnFile, Scenario, merge_tables, spelled};
+use raftbox_check::programs::STABLE;
 use raftbox_event::Micros;
 use raftbox_event::units::Span;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -29,20 +34,39 @@ const ASSUMED_ELECTION: Micros = 300_000;
 /// The share of packets that are lost. It is not scaled: TCP waits 200 ms for each, however quick the servers are.
 const LOSS: &str = "1/200";
 
+/// From this pace on, raftbox saves work. The seeds of quicker servers are cheap anyway.
+const SLOW_ELECTION: Micros = 800_000;
+/// The pauses of the built-in client grow with each multiple of this in a slow pace. That leaves it half of the
+/// requests that it sends at a pace of 400 ms. Its rushes take the other half.
+const ELECTION_PER_STRETCH: Micros = 200_000;
+/// The key `client_rush` for a client with longer pauses. One seed of eight gets a dense load.
+const RUSHES: [u32; 8] = [2, 2, 2, 2, 2, 2, 2, 16];
+/// A restarted server must stay up for this many elections. Some exit only when they meet a leader.
+const STABLE_ELECTIONS: Micros = 2;
+
+/// The most *idle turns* that the faults of a seed should take: turns of servers that a timer begins.
+const IDLE_TURNS_MAX: u64 = 10_000;
+/// The faults are halved at most this often. That leaves about seven elections, which the longest moves need.
+const HALVINGS_MAX: u32 = 2;
+const SECOND: Micros = 1_000_000;
+
 /// The shortest pace. With less, faults would come faster than TCP and restarts can recover.
 const SHORTEST_ELECTION: Micros = 100_000;
-/// The limit of both times of a pace: one hour.
+/// The limit of all times of a pace: one hour.
 const TIME_MAX: Micros = 3_600_000_000;
-const EXPECTED: &str =
-    "the time of an election such as \"400ms\", or with the time of the first leader: \"400ms from 2s\"";
+const EXPECTED: &str = "the time of an election such as \"400ms\", or with the time of the first leader and the \
+                        length of the faults: \"400ms from 2s for 5s\"";
 
-/// How quickly servers elect a leader. Its text is `400ms from 2s`, or `400ms` if both times are equal.
+/// How quickly servers elect a leader. Its text is `400ms from 2s`, or `400ms` if both times are equal. A length
+/// follows as in `3200ms for 43s`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Pace {
     /// The time from the start to the first leader.
     pub start: Micros,
     /// The time from the crash of a leader to the next one.
     pub election: Micros,
+    /// The time from `start` to the end of the faults, if it is not that of the profile.
+    pub length: Option<Micros>,
 }
 
 impl Pace {
@@ -61,7 +85,29 @@ impl Pace {
         }
 
         let elections_until_start = (self.start + election / 2) / election;
-        Self { start: elections_until_start.max(1) * election, election }
+        Self { start: elections_until_start.max(1) * election, election, ..self }
+    }
+
+    /// Returns the pace with shorter faults, if the servers' own timers would make a seed too costly. Those timers
+    /// begin this many turns in each second.
+    ///
+    /// The length is halved, so that a small edit of the servers rarely changes it. Quick servers keep their length.
+    #[must_use]
+    pub fn fitted_to_work(self, idle_turns_per_second: u64) -> Self {
+        if self.election < SLOW_ELECTION {
+            return self;
+        }
+
+        let full_length = profile_length() * self.election / ASSUMED_ELECTION;
+        let idle_turns = idle_turns_per_second.saturating_mul(full_length) / SECOND;
+        let halvings = (0..HALVINGS_MAX).take_while(|halvings| idle_turns >> halvings > IDLE_TURNS_MAX).count();
+        Self { length: (halvings > 0).then(|| (full_length >> halvings).next_multiple_of(SECOND)), ..self }
+    }
+
+    /// Returns the factor for the pauses of the built-in client, if the servers are slow.
+    fn client_stretch(self) -> Option<u32> {
+        let factor = u32::try_from(self.election / ELECTION_PER_STRETCH).unwrap_or(u32::MAX);
+        (self.election >= SLOW_ELECTION).then_some(factor.min(FACTOR_MAX))
     }
 }
 
@@ -71,6 +117,9 @@ impl fmt::Display for Pace {
         if self.start != self.election {
             write!(f, " from {}", Span(self.start))?;
         }
+        if let Some(length) = self.length {
+            write!(f, " for {}", Span(length))?;
+        }
         Ok(())
     }
 }
@@ -79,18 +128,29 @@ impl FromStr for Pace {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (election, start) = text.split_once(" from ").unwrap_or((text, text));
-        let (Ok(Span(election)), Ok(Span(start))) = (election.trim().parse(), start.trim().parse()) else {
-            return Err(format!("`pace` needs {EXPECTED}"));
+        let parse = |time: &str| match time.trim().parse() {
+            Ok(Span(time)) => Ok(time),
+            Err(_) => Err(format!("`pace` needs {EXPECTED}")),
         };
-        if !(SHORTEST_ELECTION..=TIME_MAX).contains(&election) || start > TIME_MAX {
+        let (text, length) = match text.split_once(" for ") {
+            Some((text, length)) => (text, Some(parse(length)?)),
+            None => (text, None),
+        };
+        let (election, start) = text.split_once(" from ").unwrap_or((text, text));
+        let election = parse(election)?;
+        let start = parse(start)?;
+
+        if length.is_some_and(|length| length < election) {
+            return Err("`pace` needs faults that last at least as long as an election".into());
+        }
+        if !(SHORTEST_ELECTION..=TIME_MAX).contains(&election) || start.max(length.unwrap_or(0)) > TIME_MAX {
             return Err(format!(
                 "`pace` needs an election of at least {}, and times of at most {}",
                 Span(SHORTEST_ELECTION),
                 Span(TIME_MAX)
             ));
         }
-        Ok(Self { start, election })
+        Ok(Self { start, election, length })
     }
 }
 
@@ -140,6 +200,13 @@ pub(crate) fn chaos_faults_of_programs() -> Table {
     faults
 }
 
+/// Returns the length of the faults of `chaos` for real servers, before it is scaled.
+fn profile_length() -> Micros {
+    let changes = CHANGES_FOR_PROGRAMS.parse::<Table>().expect("a profile is TOML");
+    let Span(length) = changes["for"].as_str().and_then(|text| text.parse().ok()).expect("the profile has a length");
+    length
+}
+
 impl Scenario {
     /// Whether this is a cluster of programs whose faults should be [fitted](Self::read_paced) to its elections.
     #[must_use]
@@ -161,12 +228,8 @@ impl Scenario {
     ///
     /// # Panics
     /// Never: tests read the profiles.
-    pub fn read_paced(
-        file: &str,
-        text: &str,
-        variant: Option<&str>,
-        Pace { start, election }: Pace,
-    ) -> Result<Self, Mistake> {
+    pub fn read_paced(file: &str, text: &str, variant: Option<&str>, pace: Pace) -> Result<Self, Mistake> {
+        let Pace { start, election, length } = pace;
         let parse = |text: &str| text.parse::<Table>().expect("a profile is TOML");
         let mut changes = parse(CHANGES_FOR_PROGRAMS);
         if Self::read_variant(file, text, variant, Some(CHAOS)).is_ok_and(|unpaced| unpaced.operator.is_some()) {
@@ -177,7 +240,7 @@ impl Scenario {
         for (_, value) in &mut changes {
             map_times(value, &|time| time * election / ASSUMED_ELECTION);
         }
-        map_times(&mut changes["for"], &|time| time + start);
+        map_times(&mut changes["for"], &|time| length.unwrap_or(time) + start);
         let faults_from = format_rounded_up(start);
         let unscaled = format!("network.loss = '{LOSS}'\nfaults.from = '{faults_from}'\nfaults.until = '0s'");
 
@@ -185,8 +248,15 @@ impl Scenario {
         let mut profile = parse(PROFILES.iter().find(|(name, _)| *name == CHAOS).map_or("", |(_, text)| text));
         merge_tables(&mut profile, &changes);
         merge_tables(&mut profile, &parse(&unscaled));
+        if let Some(stretch) = pace.client_stretch() {
+            let load = format!("faults.client_stretch = {stretch}\nfaults.client_rush = {RUSHES:?}");
+            merge_tables(&mut profile, &parse(&load));
+        }
         let (scenario, _seed) = Self::read_over(&[(CHAOS, &profile.to_string())], file, text, variant, Some(CHAOS))?;
-        Ok(Self { election: Some(Span(election)), ..scenario })
+
+        let paced_uptime = Some(Span(STABLE_ELECTIONS * election)).filter(|uptime| uptime.0 > STABLE);
+        let stable_uptime = scenario.stable_uptime.or(paced_uptime);
+        Ok(Self { election: Some(Span(election)), stable_uptime, ..scenario })
     }
 }
 
@@ -211,7 +281,44 @@ mod tests {
             assert_eq!(pace(measured).rounded(), pace(expected), "{measured}");
             assert_eq!(pace(expected).to_string(), expected);
         }
-        assert_eq!(Pace { start: 0, election: 0 }.rounded(), pace("100ms"));
+        assert_eq!(Pace { start: 0, election: 0, length: None }.rounded(), pace("100ms"));
+    }
+
+    #[test]
+    fn only_slow_servers_with_busy_timers_get_shorter_faults() {
+        for (measured, idle_turns_per_second, expected) in [
+            ("3200ms", 100, "3200ms"),
+            ("3200ms", 200, "3200ms for 43s"),
+            ("3200ms from 6400ms", 300, "3200ms from 6400ms for 22s"),
+            ("3200ms", u64::MAX, "3200ms for 22s"),
+            ("800ms", 300, "800ms"),
+            ("400ms", 100_000, "400ms"),
+        ] {
+            let fitted = pace(measured).fitted_to_work(idle_turns_per_second);
+            assert_eq!((fitted, fitted.to_string()), (pace(expected), expected.into()));
+        }
+    }
+
+    #[test]
+    fn the_load_follows_only_a_slow_pace_and_the_file_overrides_it() {
+        let read = |keys: &str, text| {
+            Scenario::read_paced("a", &format!("program.go = '.'\nprofile = 'chaos'\n{keys}"), None, pace(text))
+                .unwrap()
+        };
+        let quick = read("", "400ms");
+        assert!(quick.faults.client_stretch.is_none() && quick.faults.client_rush.is_empty());
+        assert_eq!(quick.stable_uptime, None);
+
+        let slow = read("", "3200ms for 43s");
+        assert!(slow.faults.client_stretch == Some(16) && slow.faults.client_rush == RUSHES);
+        assert_eq!((slow.duration, slow.stable_uptime), (Span(46_200_000), Some(Span(6_400_000))));
+        assert_eq!(slow.to_table().unwrap()["stable_uptime"].as_str(), Some("6400ms"), "a shrunk file must have it");
+        assert_eq!(read("stable_uptime = '1s'", "3200ms").stable_uptime, Some(Span(SECOND)));
+        assert_eq!(read("", "1h").faults.client_stretch, Some(FACTOR_MAX));
+
+        let own = read("for = '9s'\nfaults.client_stretch = 1\nfaults.client_rush = [0]", "3200ms for 43s");
+        assert!(own.faults.client_stretch == Some(1) && own.faults.client_rush == [0]);
+        assert_eq!(own.duration, Span(9_000_000));
     }
 
     #[test]
@@ -226,6 +333,8 @@ mod tests {
             (chaos, "'fast'", "such as \"400ms\""),
             (chaos, "400", "such as \"400ms\""),
             (chaos, "'1s from'", "such as \"400ms\""),
+            (chaos, "'1s for ever'", "such as \"400ms\""),
+            (chaos, "'1s for 0s'", "as long as an election"),
             (chaos, "'10ms'", "at least 100ms"),
             (chaos, "'1s from 4000s'", "at most 1h"),
             ("program.go = '.'", "'1s'", "no effect"),
@@ -242,7 +351,7 @@ mod tests {
             faults.moves.only = ['catch-up']\nvariant.rare.faults.kill.every = '9s'";
         Scenario::read_variant("a", text, Some("rare"), None).unwrap();
 
-        let slow = Pace { start: 0, election: 2 * ASSUMED_ELECTION };
+        let slow = pace("600ms from 0s");
         let faults = Scenario::read_paced("a", text, Some("rare"), slow).unwrap().faults;
         let crash = faults.crash.unwrap();
         let kill = faults.kill.unwrap();
@@ -263,8 +372,7 @@ mod tests {
     fn the_times_of_the_profile_follow_the_elections_and_those_of_the_file_stay() {
         let text =
             "program.go = '.'\nprofile = 'chaos'\nfaults.pause = { every = '7s', lasts = '1s' }\nfaults.kill = false";
-        let paced =
-            Scenario::read_paced("a", text, None, Pace { start: 1_000_000, election: 2 * ASSUMED_ELECTION }).unwrap();
+        let paced = Scenario::read_paced("a", text, None, pace("600ms from 1s")).unwrap();
         let faults = &paced.faults;
         let times =
             [paced.duration, faults.from, faults.leader.as_ref().unwrap().every, faults.pause.as_ref().unwrap().every];

@@ -48,8 +48,17 @@ impl Scenario {
         if self.faults.density.len() > 1 && !self.faults.swarm {
             unused.add("faults.density", "a `density` with several factors needs `swarm = true`");
         }
-        if !self.faults.client_slowdown.is_empty() && !self.has_programs() {
-            unused.add("faults.client_slowdown", "`client_slowdown` needs a cluster of programs");
+        for (key, is_set) in [
+            ("client_slowdown", !self.faults.client_slowdown.is_empty()),
+            ("client_stretch", self.faults.client_stretch.is_some()),
+            ("client_rush", !self.faults.client_rush.is_empty()),
+        ] {
+            if is_set && !self.has_programs() {
+                unused.add(&format!("faults.{key}"), &format!("`{key}` needs a cluster of programs"));
+            }
+        }
+        if self.stable_uptime.is_some() && !self.has_programs() {
+            unused.add("stable_uptime", "`stable_uptime` needs a cluster of programs");
         }
         if self.faults.pace.is_some() && !self.accepts_pace(file) {
             unused.add(Pace::KEY, "`pace` needs a cluster of programs with `profile = \"chaos\"`");

@@ -10,6 +10,7 @@
 //! | `starts` | starts programs, restarts them after an exit, and counts the clients that still run |
 //! | `failpoints` | switches the programs' failpoints on and off, and kills servers there |
 //! | `replicas` | finds the servers that have not caught up |
+//! | `rushes` | wakes the built-in clients just before faults, and after elections |
 //! | `operator` | the simulated administrator, which changes, replaces and upgrades servers |
 //! | `server_control` | passes steps to the next three, which share the state of the servers |
 //! | `levers`, `orders`, `move_queue` | the actions of Raft libraries, requests at chosen servers, and moves |
@@ -20,6 +21,7 @@ mod move_queue;
 mod operator;
 mod orders;
 mod replicas;
+mod rushes;
 mod server_control;
 mod starts;
 
@@ -38,6 +40,7 @@ use raftbox_observe::roster::Roster;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::step::Act;
 use replicas::Replicas;
+use rushes::Rushes;
 pub(super) use server_control::ServerControl;
 use starts::Starts;
 
@@ -60,6 +63,7 @@ pub(super) struct Programs {
     failpoints: Option<Failpoints>,
     replicas: Option<Box<Replicas>>,
     rot_files: Option<Box<RotFiles>>,
+    rushes: Option<Rushes>,
     operator: Option<Box<Operator>>,
     server_control: Option<Box<ServerControl>>,
     /// Whether the run ends with a *census*: each server reports the resources that it uses.
@@ -78,6 +82,7 @@ impl Programs {
             failpoints: Failpoints::new(scenario, seed),
             replicas: Replicas::new(scenario),
             rot_files: RotFiles::new(scenario),
+            rushes: Rushes::new(scenario, seed),
             operator: if quirks.has_no_operator { None } else { Operator::new(scenario) },
             server_control: ServerControl::new(scenario, step_list),
             has_census: !quirks.has_no_census,
@@ -92,10 +97,14 @@ impl Programs {
     }
 
     /// Schedules the first boots, and records the servers that do not start as voters.
-    pub(super) fn start(&mut self, scenario: &Scenario, timeline: &mut Timeline) {
+    pub(super) fn start(&mut self, scenario: &Scenario, step_list: &StepList, timeline: &mut Timeline) {
         // Steps at time 0, such as those that set the clocks, come before the programs.
         self.starts.schedule_ready_machines(1, timeline);
         operator::record_first_standings(scenario, timeline);
+        if let Some(rushes) = self.rushes() {
+            let are_deferred = false;
+            rushes.schedule_before_faults(step_list.timed_acts(are_deferred), timeline);
+        }
     }
 
     pub(super) fn observe(
@@ -120,6 +129,11 @@ impl Programs {
             && !self.is_healed
         {
             failpoints.observe(observed, start_of_faults, timeline);
+        }
+        if let Some(rushes) = &mut self.rushes
+            && let Some(quantities) = step_list.quantities()
+        {
+            rushes.follow_elections(quantities.elections(), timeline);
         }
         if let Some(operator) = &mut self.operator {
             operator.observe(observed, timeline);
@@ -150,6 +164,17 @@ impl Programs {
 
     pub(super) fn rot_files(&self) -> Option<&RotFiles> {
         if CAN_RUN { self.rot_files.as_deref() } else { None }
+    }
+
+    fn rushes(&self) -> Option<&Rushes> {
+        if CAN_RUN { self.rushes.as_ref() } else { None }
+    }
+
+    /// Makes the built-in clients end their pauses. After the fault window, they have their full speed anyway.
+    pub(super) fn rush_clients(&self, nodes: &Nodes, timeline: &mut Timeline) {
+        if let Some(rushes) = self.rushes().filter(|_| !self.is_healed) {
+            rushes.wake_clients(nodes, timeline);
+        }
     }
 
     // The machines that may boot.
@@ -232,10 +257,14 @@ impl Programs {
         }
     }
 
-    /// Tells the built-in client that the random faults begin, if it waits for that.
-    pub(super) fn announce_faults(&self, timeline: &mut Timeline) {
+    /// Tells the built-in client that the random faults begin, if it waits for that, and plans its rushes for them.
+    pub(super) fn announce_faults(&self, step_list: &StepList, timeline: &mut Timeline) {
         if let Some(operator) = self.operator() {
             operator.announce_faults(timeline);
+        }
+        if let Some(rushes) = self.rushes() {
+            let are_deferred = true;
+            rushes.schedule_before_faults(step_list.timed_acts(are_deferred), timeline);
         }
     }
 

@@ -54,6 +54,8 @@ pub enum Item {
     Poll(Micros),
     /// The wait of a move reaches its time limit.
     MoveDeadline,
+    /// The built-in clients of programs end their pauses, because a fault is about to happen.
+    Rush,
 }
 
 /// Returns a number for an endpoint, for the key of a random draw.
@@ -93,9 +95,10 @@ impl Item {
             Self::Heal => [10, 0, 0],
             Self::End => [11, 0, 0],
             Self::Release(name, number) => message(12 + (u64::from(number) << 8), name),
-            // Only programs have these two, and only guests have the other items with the tags 6 and 8.
+            // Only programs have these three, and only guests have the other items with the tags 6 to 8.
             Self::Poll(at) => [6, 0, at],
             Self::MoveDeadline => [8, 0, 0],
+            Self::Rush => [7, 0, 0],
         }
     }
 }

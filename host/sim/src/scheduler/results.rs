@@ -68,7 +68,7 @@ impl Scheduler {
         self.programs.observe(observed, targets, &mut self.step_list, &mut self.timeline);
 
         if !self.programs.awaits_setup() && self.step_list.begin_faults_if_ready(observed.at, &mut self.timeline) {
-            self.programs.announce_faults(&mut self.timeline);
+            self.programs.announce_faults(&self.step_list, &mut self.timeline);
         }
     }
 

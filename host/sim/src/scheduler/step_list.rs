@@ -283,6 +283,14 @@ impl StepList {
         true
     }
 
+    /// Returns the steps that wait for a time, each with that time. These are either the steps of deferred faults,
+    /// once those have begun, or all others.
+    pub(super) fn timed_acts(&self, are_deferred: bool) -> impl Iterator<Item = (Micros, &Act)> {
+        let start = if are_deferred { self.faults_began.unwrap_or_default() } else { 0 };
+        let chosen = self.timed.iter().filter(move |timed| self.is_deferred(timed) == are_deferred);
+        chosen.map(move |timed| (start + timed.at, &self.step(timed.step).act))
+    }
+
     /// Returns the time at which the random faults have begun, if they were deferred.
     pub(crate) fn faults_began(&self) -> Option<Micros> {
         self.faults_began

@@ -20,7 +20,7 @@ use crate::cluster::nodes::Engine;
 use raftbox_abi::note::Role;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
-use raftbox_event::{Cause, Effect, Event, Micros, NodeId, printable};
+use raftbox_event::{Cause, Effect, Event, Micros, NodeId, is_server, printable};
 use raftbox_observe::Observed;
 use raftbox_observe::facts::{self, RaftNodes};
 use raftbox_observe::host_line::HostLine;
@@ -83,6 +83,8 @@ pub(super) enum Succession {
         election: Micros,
         /// The time of that crash, if it had to wait for the cluster.
         formed_late_at: Option<Micros>,
+        /// The turns of servers that a timer has begun, for each second from the first election to the crash.
+        idle_turns_per_second: u64,
         abilities: Abilities,
     },
     /// The logs show no leader, or the run ends too early.
@@ -146,6 +148,8 @@ struct Probe {
     first_elected_at: Option<Micros>,
     crashed_at: Option<Micros>,
     election_time: Option<Micros>,
+    /// The turns of servers that a timer has begun between the first election and the crash.
+    idle_turns: u64,
     /// Whether facts have shown a leader.
     by_facts: bool,
     /// The fewest servers that should vote and did not, before the crash. It is `None` until facts show the voters.
@@ -160,6 +164,13 @@ impl Probe {
         self.abilities.observe(observed.event);
         if matches!(observed.event, Event::Cause(Cause::Crash { .. })) {
             self.crashed_at.get_or_insert(observed.at);
+        }
+
+        if self.first_elected_at.is_some()
+            && self.crashed_at.is_none()
+            && matches!(*observed.event, Event::Cause(Cause::Wake { node, .. }) if is_server(node))
+        {
+            self.idle_turns += 1;
         }
 
         let is_fact = facts::text(observed.event).is_some();
@@ -275,7 +286,15 @@ impl Prober<'_, '_> {
         Ok(match (probe.first_elected_at, probe.election_time) {
             (Some(start), Some(election)) => {
                 let formed_late_at = probe.crashed_at.filter(|_| is_late);
-                Succession::Measured { start, election, formed_late_at, abilities: probe.abilities }
+                let reign = probe.crashed_at.unwrap_or(probe.now).saturating_sub(start);
+                let idle_turns_per_second = probe.idle_turns * 1_000_000 / reign.max(1);
+                Succession::Measured {
+                    start,
+                    election,
+                    formed_late_at,
+                    idle_turns_per_second,
+                    abilities: probe.abilities,
+                }
             }
             _ if self.lacks_successor(&probe) => {
                 Succession::Missing { by_facts: probe.by_facts, reign: growth + LONG_REIGN }

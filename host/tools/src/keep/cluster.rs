@@ -291,6 +291,7 @@ impl Keeper<'_, '_, '_, '_> {
             lossy: false,
             quick: allowed.vary,
             client_slowdown: self.scenario.faults.client_slowdown.iter().max().copied(),
+            client_rush: None,
             ..original.clone()
         }))
     }

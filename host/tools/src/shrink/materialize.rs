@@ -75,7 +75,8 @@ fn remove_expectations(scenario: &mut Scenario) {
 
 /// Returns the keys of `[faults]` that steps cannot replace.
 fn remaining_faults(scenario: &Scenario, delay: Micros) -> Faults {
-    let Faults { from, until, core, sites, budget, .. } = scenario.faults.clone();
+    let Faults { from, until, core, sites, budget, client_slowdown, client_stretch, client_rush, .. } =
+        scenario.faults.clone();
     // The step `replace` reads this key, so it stays if the scenario can have such a step.
     let unsafe_replace = scenario.faults.unsafe_replace && scenario.has_large_steps();
 
@@ -85,5 +86,16 @@ fn remaining_faults(scenario: &Scenario, delay: Micros) -> Faults {
     let shift = if scenario.setup.is_some() { 0 } else { delay };
     let from = Span(from.0 + shift);
     let until = if until.0 == 0 { until } else { Span(until.0 + shift) };
-    Faults { from, until, core, sites, budget, unsafe_replace, ..Faults::default() }
+    Faults {
+        from,
+        until,
+        core,
+        sites,
+        budget,
+        unsafe_replace,
+        client_slowdown,
+        client_stretch,
+        client_rush,
+        ..Faults::default()
+    }
 }

@@ -52,7 +52,9 @@ pub(super) struct Starts {
 
     /// The servers that start again after an exit, each with its delay.
     restart_delays: Vec<(NodeId, Micros)>,
-    /// The time at which the last restarted server has run for `STABLE`, and so counts as one that stays up.
+    /// A restarted server that runs for this time counts as one that stays up.
+    stable_uptime: Micros,
+    /// The time at which the last restarted server has run for that long.
     restarts_proven_at: Micros,
 
     /// Whether the run has clients. Only then does it go on after the fault window.
@@ -78,6 +80,7 @@ impl Starts {
             quantities: Some(Box::new(quantities)),
             pending_setup: scenario.setup_machine(),
             restart_delays: restart_delays.collect(),
+            stable_uptime: scenario.stable_uptime.map_or(STABLE, |uptime| uptime.0),
             restarts_proven_at: 0,
             has_clients: scenario.client_programs() > 0,
             remaining_clients: scenario.client_programs(),
@@ -128,7 +131,7 @@ impl Starts {
             && !nodes[node].was_signalled
         {
             timeline.schedule(at + delay, Item::Boot(node));
-            self.restarts_proven_at = self.restarts_proven_at.max(at + delay + STABLE);
+            self.restarts_proven_at = self.restarts_proven_at.max(at + delay + self.stable_uptime);
         }
 
         if self.pending_setup == Some(node) {
