@@ -16,9 +16,32 @@ use raftbox_event::Endpoint;
 use raftbox_observe::logs;
 
 /// The keys of a scenario for programs. The others describe Raft guests, and the clients that raftbox has for them.
-const TOP_LEVEL_KEYS: [&str; 25] = [
-    "about", "client", "clock", "disk", "draw", "excuses", "expect", "faults", "for", "hosts", "known", "learners",
-    "limits", "name", "network", "node", "nodes", "operator", "profile", "program", "seed", "settle", "setup", "step",
+const TOP_LEVEL_KEYS: [&str; 26] = [
+    "about",
+    "client",
+    "clock",
+    "disk",
+    "draw",
+    "excuses",
+    "expect",
+    "faults",
+    "for",
+    "hosts",
+    "known",
+    "learners",
+    "limits",
+    "name",
+    "network",
+    "node",
+    "nodes",
+    "operator",
+    "profile",
+    "program",
+    "seed",
+    "settle",
+    "setup",
+    "stable_uptime",
+    "step",
     "voters",
 ];
 

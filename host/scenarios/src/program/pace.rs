@@ -314,7 +314,7 @@ mod tests {
         assert_eq!((slow.duration, slow.stable_uptime), (Span(46_200_000), Some(Span(6_400_000))));
         assert_eq!(slow.to_table().unwrap()["stable_uptime"].as_str(), Some("6400ms"), "a shrunk file must have it");
         assert_eq!(read("stable_uptime = '1s'", "3200ms").stable_uptime, Some(Span(SECOND)));
-        assert_eq!(read("", "1h").faults.client_stretch, Some(FACTOR_MAX));
+        assert_eq!(read("", "1m").faults.client_stretch, Some(FACTOR_MAX));
 
         let own = read("for = '9s'\nfaults.client_stretch = 1\nfaults.client_rush = [0]", "3200ms for 43s");
         assert!(own.faults.client_stretch == Some(1) && own.faults.client_rush == [0]);
