@@ -184,7 +184,7 @@ impl Cargo {
             cargo.arg("--no-run");
         } else {
             // A server runs for long, and each call costs fuel, the simulator's measure of work. So it is optimised,
-            // but keeps its debug assertions.
+            // but keeps its debug assertions. The wrapper takes a quicker way for the user's own crates.
             cargo.envs([("CARGO_PROFILE_DEV_OPT_LEVEL", "2"), ("CARGO_PROFILE_DEV_CODEGEN_UNITS", "1")]);
         }
         cargo.arg("--message-format=json-render-diagnostics").args(own_flags).args(&self.flags);
