@@ -1,6 +1,6 @@
 //! Ends a run of programs soon after a violation that the rest of the run cannot change.
 //!
-//! Most rules judge a whole run at once, which takes a few percent of its time. So a [`Lookout`] judges the run so far
+//! Most rules judge a whole run at once, which takes a few percent of its time. So a `Lookout` judges the run so far
 //! only when its number of events has doubled, and when a checker reports a violation. If a violation is not yet
 //! certain, it looks again after the time of an election, then after twice that time, and so on.
 //!

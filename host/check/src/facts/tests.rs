@@ -557,7 +557,7 @@ fn a_lag_is_the_librarys_bug_only_if_the_log_cannot_continue_its_snapshot() {
         let bug_of = |machine: NodeId, tap: &str| {
             let facts = observed(&format!("{} {deposed} {script}", s1_leads()).replace("tap=a", tap), &[]);
             let end = EventRef { event: 1_000, at: 1_000 };
-            facts.library_bug(&crate::Breach::new(crate::member_catches_up::NAME, end, String::new()).by(machine))
+            facts.library_bug(&Breach::new(crate::member_catches_up::NAME, end, String::new()).by(machine))
         };
         let expected = is_recognised.then_some(LibraryBug::EndlessSnapshots);
         assert_eq!(bug_of(1, "tap=hashicorp"), expected, "{script}");
