@@ -115,7 +115,10 @@ fn the_standard_library_has_lines_and_variables_on_request() {
     let project = Project::of_go_test("TestChanges", "go-library");
     let has_variables = |flags: &[&str]| {
         let state = project.ask(&[&["at", "failure"], flags].concat());
-        !items(&runner_frame(&state)["variables"]).is_empty()
+        let is_in_library = |frame: &&Value| frame["location"]["function"].as_str().unwrap().starts_with("testing.");
+        let frames = Vec::from_iter(items(&state["task"]["frames"]).iter().filter(is_in_library));
+        assert!(!frames.is_empty(), "{state}");
+        frames.iter().any(|frame| !items(&frame["variables"]).is_empty())
     };
     assert!(!has_variables(&[]) && has_variables(&["--in=testing/testing.go"]));
 }
