@@ -82,6 +82,8 @@ fn names_and_debug_information_in_rust_change_no_run() {
     // raftbox looks for calls of `Weak::upgrade`, and must not take this function for one.
     replace(&folder, "src/main.rs", "execute(", "upgrade(");
     replace(&folder, "src/main.rs", "serve(", "handle(");
+    // A longer constant must not move the heap, because the scheduler knows a lock by its address.
+    replace(&folder, "src/main.rs", "the store is full", "the store is full, so it cannot take another key");
     assert_eq!(count_equal(&before, &runs(folder.path(), FLAGS, &|_| ())), 12);
 
     // raftbox overrides the user's flags for debug information, so only a script can add the last one.

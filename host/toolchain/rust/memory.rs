@@ -6,6 +6,7 @@ use crate::{Answer, EINVAL, of_host, returned};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Mutex;
+use std::sync::atomic::AtomicU8;
 
 pub(crate) const PAGE: usize = 4096;
 /// WebAssembly's memory grows in such steps.
@@ -33,6 +34,16 @@ unsafe extern "C" {
     safe fn sync_mapped(at: usize, len: usize) -> i32;
     safe fn synced(fd: i32) -> i32;
 }
+
+/// Aligns the zeroed statics, which the heap follows, to [`GROWTH`].
+///
+/// Otherwise the size of all constants would decide which allocations reuse an address. The scheduler knows a lock by
+/// its address, so a longer string or debug information would change the runs of some seeds.
+#[used]
+static HEAP_ALIGNMENT: Aligned = Aligned(AtomicU8::new(0));
+
+#[repr(align(65536))]
+struct Aligned(#[expect(dead_code, reason = "an atomic value puts it among the zeroed statics")] AtomicU8);
 
 /// The unused memory outside the heap: the end of each piece, by its start. It is zero, and no two pieces touch.
 struct Free(BTreeMap<usize, usize>);
