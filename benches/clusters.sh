@@ -75,7 +75,7 @@ create() {
       ;;
     hashicorp-raft)
       go mod vendor
-      sed -i.old -f "$planted/switches.sed" $library/raft/{api,commitment,raft,snapshot}.go $library/raft-boltdb/v2/bolt_store.go
+      sed -i.old -f "$planted/switches.sed" $library/raft/{api,commitment,raft,replication,snapshot}.go $library/raft-boltdb/v2/bolt_store.go
       sed -i.old -f "$planted/members.sed" $library/raft/{api,commitment,raft}.go
       for file in switches members; do cp "$planted/$file.go.txt" $library/raft/$file.go; done
       # `--set planted=BUG` switches a bug on.

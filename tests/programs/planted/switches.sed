@@ -21,8 +21,10 @@ s/r.setLastSnapshot(req.LastLogIndex, req.LastLogTerm)/&; r.dropReplacedLog(req.
 s/index <= lastLog.Index; index++ {$/index <= r.getLastIndex(); index++ {/
 s/r.setLastSnapshot(snapshot.Index, snapshot.Term)/&; r.dropReplacedLog(snapshot.Index, snapshot.Term)/
 
-# Repairs of findings in docs/project/findings.md: two old snapshots that replace a newer one, and two sets of members that no log has.
+# Repairs of findings in docs/project/findings.md: two old snapshots that replace a newer one, two sets of members that no log has,
+# and the deadlock of the pipeline.
 s/r.setLastSnapshot(snapReq.index, snapReq.term)/if snapReq.index >= r.lastSnapshotIndex { & }/
 s/var reqConfiguration Configuration/if req.LastLogIndex < r.getLastApplied() { resp.Success = true; return }; &/
 s/r.logger.Info("Installed remote snapshot")/r.readConfigurations(req.LastLogIndex + 1); &/
 s/r.setLatestConfiguration(configuration, index)/if r.getLastIndex() < index { return }; &/
+s/defer close(finishCh)/&; defer p.Close()/
