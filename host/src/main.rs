@@ -3,9 +3,12 @@
 #[cfg(unix)]
 mod descendants;
 
+use anstream::{AutoStream, ColorChoice};
 use raftbox::cli::{Environment, Signal, WatchedOutput, main_with, signal, start_progress_lines};
-use std::io::{BufWriter, Write as _};
+use std::io::{self, BufWriter, Write};
 use std::process::ExitCode;
+
+const BUFFER_BYTES: usize = 1 << 16;
 
 /// Handles a signal. A hunt stops, and prints its results. Other commands end at once.
 fn handle(received: Signal) {
@@ -35,14 +38,25 @@ fn handle_signals() {
     drop(ctrlc::set_handler(|| handle(Signal::Interrupt)));
 }
 
+/// Returns the standard output, which drops the colours unless a terminal or the user wants them.
+fn standard_output() -> Box<dyn Write> {
+    let stdout = io::stdout().lock();
+    if AutoStream::choice(&stdout) != ColorChoice::Never {
+        return Box::new(AutoStream::auto(stdout));
+    }
+
+    // Without this buffer, each piece between two colours would cost a system call.
+    let buffered: Box<dyn Write> = Box::new(BufWriter::with_capacity(BUFFER_BYTES, stdout));
+    Box::new(AutoStream::never(buffered))
+}
+
 fn main() -> ExitCode {
     raftbox_sim::bug::exit_on_panic();
     handle_signals();
     start_progress_lines();
-    let mut out =
-        BufWriter::with_capacity(1 << 16, WatchedOutput(anstream::AutoStream::auto(std::io::stdout().lock())));
+    let mut out = BufWriter::with_capacity(BUFFER_BYTES, WatchedOutput(standard_output()));
     // Progress bars write to the error output from other threads, so it is not locked.
-    let mut err = WatchedOutput(anstream::AutoStream::auto(std::io::stderr()));
+    let mut err = WatchedOutput(AutoStream::auto(io::stderr()));
     let code = main_with(std::env::args_os(), &Environment::of_this_process(), &mut out, &mut err);
     // The reader may have closed the pipe, which is no error.
     drop(out.flush());
