@@ -14,8 +14,10 @@ use crate::evidence::Evidence;
 use crate::view;
 use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Micros, NodeId};
 use raftbox_observe::{EventRef, Observed};
+use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Not;
 
 /// The start of each such file.
 pub const MARK: &str = "{\"raftbox\":1,";
@@ -80,6 +82,42 @@ struct Span<'a> {
     args: Value,
 }
 
+/// The record of one event.
+#[derive(Serialize)]
+struct Slice<'a> {
+    ph: &'static str,
+    dur: Micros,
+    name: &'a str,
+    pid: NodeId,
+    tid: u64,
+    ts: Micros,
+    args: SliceArgs,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bind_id: Option<u64>,
+    #[serde(skip_serializing_if = "Not::not")]
+    flow_out: bool,
+    #[serde(skip_serializing_if = "Not::not")]
+    flow_in: bool,
+}
+
+#[derive(Serialize)]
+struct SliceArgs {
+    event: u64,
+}
+
+/// The record of the begin or the end of a [`Span`].
+#[derive(Serialize)]
+struct SpanEdge<'a> {
+    ph: &'static str,
+    cat: &'a str,
+    id2: &'a Value,
+    name: &'a str,
+    pid: NodeId,
+    tid: u64,
+    ts: Micros,
+    args: &'a Value,
+}
+
 /// A trace that is being written.
 #[derive(Default)]
 struct Trace {
@@ -89,21 +127,18 @@ struct Trace {
 }
 
 impl Trace {
-    fn add(&mut self, record: &Value) {
+    fn add(&mut self, record: &impl Serialize) {
         if !self.text.is_empty() {
             self.text += ",\n";
         }
-        self.text += &record.to_string();
+        self.text += &serde_json::to_string(record).expect("each field has a JSON form");
     }
 
     fn add_span(&mut self, Span { node, category, name, from, until, args }: &Span<'_>) {
         // The number of its first event connects the two records.
         let id = json!({ "local": format!("{:#x}", from.event) });
-        for (record_type, at) in [("b", from.at), ("e", *until)] {
-            self.add(&json!({
-                "ph": record_type, "cat": category, "id2": id, "name": name,
-                "pid": node, "tid": 0, "ts": at, "args": args,
-            }));
+        for (ph, ts) in [("b", from.at), ("e", *until)] {
+            self.add(&SpanEdge { ph, cat: category, id2: &id, name, pid: *node, tid: 0, ts, args });
         }
     }
 
@@ -197,22 +232,30 @@ pub fn write<'a>(
         } else {
             format!("{} {}", line.what, line.detail)
         };
-        let mut slice = json!({
-            "ph": "X", "dur": 0, "name": name.trim_end(),
-            "pid": pid, "tid": first_thread_id(pid) + track as u64, "ts": at, "args": { "event": index },
-        });
+        let mut slice = Slice {
+            ph: "X",
+            dur: 0,
+            name: name.trim_end(),
+            pid,
+            tid: first_thread_id(pid) + track as u64,
+            ts: at,
+            args: SliceArgs { event: index },
+            bind_id: None,
+            flow_out: false,
+            flow_in: false,
+        };
 
         match event {
             Event::Effect(Effect::Sent { message, .. }) => {
                 sent.insert(message, index);
-                slice["bind_id"] = index.into();
-                slice["flow_out"] = true.into();
+                slice.bind_id = Some(index);
+                slice.flow_out = true;
             }
             Event::Cause(Cause::Deliver { message, .. } | Cause::Lose { message, .. })
                 if let Some(send_index) = sent.remove(&message) =>
             {
-                slice["bind_id"] = send_index.into();
-                slice["flow_in"] = true.into();
+                slice.bind_id = Some(send_index);
+                slice.flow_in = true;
             }
             _ => {}
         }
