@@ -11,7 +11,8 @@ use std::io::{Read as _, Write as _};
 /// Never: a write to a `Vec` cannot fail.
 #[must_use]
 pub fn pack(bytes: &[u8]) -> Vec<u8> {
-    let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
+    // The best level takes three times as long for a large server, and saves only 2 %.
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
     let written = encoder.write_all(bytes).and_then(|()| encoder.finish());
     written.expect("memory takes everything")
 }
