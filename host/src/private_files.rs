@@ -4,9 +4,12 @@
 //! are withheld, so a cluster file can still name a private file in `files`. If it names an ignored folder, the program
 //! sees all files in it but the hidden ones.
 //!
+//! A pack is private too. Otherwise each new pack would contain all earlier ones in its folder.
+//!
 //! The folder of a program's package is never private. The usual line `kv` for a built program also matches `cmd/kv`.
 
 use crate::gitignore::{self, IgnoreRules};
+use crate::pack;
 use crate::paths::real_path;
 use raftbox_programs::{Disk, Settings};
 use std::collections::btree_map::Entry;
@@ -72,8 +75,10 @@ pub(crate) fn withheld_from(disk: &Disk, packages: Packages) -> Disk {
             Entry::Vacant(unknown) => unknown.insert(packages.examine(folder)?),
         };
         Ok(*is_withheld.entry(name.to_owned()).or_insert_with(|| {
-            let is_private = *is_passage || is_hidden(name.as_ref()) || rules.ignores(name.as_ref());
-            is_private && !packages.ways.contains(&real_path.join(name))
+            let path = real_path.join(name);
+            let is_ignored = rules.ignores(name.as_ref()) || pack::is_one(&path);
+            let is_private = *is_passage || is_hidden(name.as_ref()) || is_ignored;
+            is_private && !packages.ways.contains(&path)
         }))
     })
 }
@@ -133,5 +138,16 @@ mod tests {
         let disk = withheld_from(&Disk::default(), packages).recorder();
         disk.visit(root.path(), &mut 100).unwrap();
         assert_eq!(disk.files_read(), ["cmd/kv/a.txt", "local/db/a.txt"].map(|name| root.path().join(name)));
+    }
+
+    #[test]
+    fn a_pack_is_withheld_whatever_its_name_is() {
+        let root = tempfile::tempdir().unwrap();
+        fs::write(root.path().join("earlier"), raftbox_tools::pack_file::FIRST_LINE).unwrap();
+        fs::write(root.path().join("data.pack"), "the user's own").unwrap();
+
+        let disk = withheld_from(&Disk::default(), Packages::default()).recorder();
+        disk.visit(root.path(), &mut 100).unwrap();
+        assert_eq!(disk.files_read(), [root.path().join("data.pack")]);
     }
 }
