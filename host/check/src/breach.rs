@@ -89,6 +89,11 @@ pub enum BreachKind {
         /// from the text in an old ledger.
         answer: Option<String>,
     },
+    /// Transactions have broken their isolation level.
+    Anomaly {
+        /// The usual name for that, such as `lost update`.
+        name: String,
+    },
     /// A guest has trapped.
     Trap,
     /// A program has not ended well.

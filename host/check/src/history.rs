@@ -21,6 +21,7 @@
 //! | `first_values` | values that keys held before the first operation |
 //! | `judgement` | whether a history shows anything, and the result of its check |
 //! | `contrast` | a wrong answer and the possible ones as texts that keep their difference |
+//! | `transactions` | operations on several keys, and their isolation levels |
 //! | `stale` | the reads that a weaker promise allows |
 //! | `scope` | the parts of a history that are judged, and those that are left out |
 
@@ -42,6 +43,7 @@ pub mod recorder;
 pub mod scope;
 pub(crate) mod stale;
 mod times;
+pub mod transactions;
 
 use hashbrown::HashTable;
 use raftbox_event::sorted::SharedSort as _;
@@ -73,8 +75,23 @@ pub struct Operation {
 }
 
 impl Operation {
+    /// Whether it has several steps. Then it has no key of its own.
+    #[must_use]
+    pub fn is_transaction(&self) -> bool {
+        matches!(self.call, Call::Transaction(_))
+    }
+
+    /// Whether it only reads.
+    #[must_use]
+    pub fn is_read(&self) -> bool {
+        match &self.call {
+            Call::Transaction(steps) => steps.iter().all(|(_, call)| *call == Call::Get),
+            call => *call == Call::Get,
+        }
+    }
+
     /// The time of its answer, or `u64::MAX` if it has none.
-    fn returned_at(&self) -> u64 {
+    pub(crate) fn returned_at(&self) -> u64 {
         self.answered.as_ref().map_or(u64::MAX, |(time, _)| *time)
     }
 }
@@ -94,6 +111,8 @@ pub enum Call {
     Append(Vec<u8>),
     /// Adds to the number. An absent key counts as 0.
     Increment(i64),
+    /// Several calls, each with its key. The check of linearizability gets only their projections onto single keys.
+    Transaction(Vec<(Vec<u8>, Call)>),
 }
 
 /// The answer to an operation.
@@ -109,6 +128,8 @@ pub enum Answer {
     Length(u64),
     /// The new number.
     Number(i64),
+    /// The key and the value of each read of a transaction.
+    Reads(Vec<(Vec<u8>, Option<Vec<u8>>)>),
 }
 
 /// The key of a register without a name.
@@ -143,6 +164,24 @@ fn value_or_nothing(value: Option<&[u8]>) -> String {
     value.map_or_else(|| "nothing".into(), shown)
 }
 
+/// Formats the first steps of a transaction, with commas between them.
+fn abridged<T>(steps: &[T], format: impl Fn(&T) -> String) -> String {
+    const STEPS_MAX: usize = 8;
+    let more = (steps.len() > STEPS_MAX).then(|| format!("and {} more", steps.len() - STEPS_MAX));
+    Vec::from_iter(steps.iter().take(STEPS_MAX).map(format).chain(more)).join(", ")
+}
+
+/// Formats a step of a transaction, such as `put "x" = "1"`.
+fn call_with_key(call: &Call, key: &[u8]) -> String {
+    match call {
+        Call::Transaction(_) => call.to_string(),
+        Call::Get | Call::Delete => format!("{call} {}", shown(key)),
+        Call::Put(value) => format!("put {} = {}", shown(key), shown(value)),
+        Call::Append(_) => format!("{call} to {}", shown(key)),
+        Call::CompareAndSet(..) | Call::Increment(_) => format!("{call} of {}", shown(key)),
+    }
+}
+
 impl fmt::Display for Call {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -154,6 +193,9 @@ impl fmt::Display for Call {
             }
             Self::Append(value) => write!(f, "append {}", shown(value)),
             Self::Increment(by) => write!(f, "increment by {by}"),
+            Self::Transaction(steps) => {
+                write!(f, "transaction [{}]", abridged(steps, |(key, call)| call_with_key(call, key)))
+            }
         }
     }
 }
@@ -167,6 +209,9 @@ impl fmt::Display for Answer {
             Self::Swapped(false) => f.write_str("not swapped"),
             Self::Length(length) => write!(f, "length {length}"),
             Self::Number(number) => write!(f, "{number}"),
+            Self::Reads(reads) => f.write_str(&abridged(reads, |(key, value)| {
+                format!("{} = {}", shown(key), value_or_nothing(value.as_deref()))
+            })),
         }
     }
 }
@@ -175,7 +220,8 @@ impl fmt::Display for Operation {
     /// Writes, for example, `get of "r0" → "x"`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (call, answer) = self.words();
-        write!(f, "{call} of {} → {}", shown(&self.key), answer.as_deref().unwrap_or("no answer"))
+        let key = if self.is_transaction() { String::new() } else { format!(" of {}", shown(&self.key)) };
+        write!(f, "{call}{key} → {}", answer.as_deref().unwrap_or("no answer"))
     }
 }
 

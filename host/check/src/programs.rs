@@ -88,6 +88,7 @@ use crate::election_safety;
 use crate::excuse::Excuses;
 use crate::facts::{self, JudgedFacts, RaftFacts, Servers};
 use crate::history::entry::EntryType;
+use crate::history::transactions::Isolation;
 use calls::UnsupportedCalls;
 use client_checks::ClientChecks;
 use disks::{Activity, Disks};
@@ -132,10 +133,16 @@ pub const ELECTION_SAFETY: &str = election_safety::NAME;
 pub const LIVENESS: &str = crate::liveness::NAME;
 /// The property that each replica gets all entries.
 pub const MEMBER_CATCHES_UP: &str = crate::member_catches_up::NAME;
-/// The history that the clients print is well formed, so that raftbox can check it.
+/// raftbox can read the history that the clients print, and knows its operations. Otherwise the run has no result, but
+/// does not fail.
 ///
 /// - Servers need: a history from the built-in client or your own
 pub const HISTORY: &str = "history";
+/// Transactions keep the level of `client.isolation`, by default strict serializability. A violation has the name of
+/// its anomaly, such as "lost update".
+///
+/// - Servers need: a history with transactions, or a weaker level in `client.isolation`
+pub const ISOLATION: &str = "isolation";
 /// The cluster confirms the operator's last change of members within `settle`. If no change of that kind has ever
 /// succeeded, the run has no result instead of a failure.
 ///
@@ -165,6 +172,7 @@ pub const RESOURCE_LIMITS: &str = "resource-limits";
 pub(super) const CLAIMS: &[(&str, &str)] = &[
     (PROGRAMS, "Every program ends well"),
     (HISTORY, "The printed history is complete and readable"),
+    (ISOLATION, "Transactions keep their isolation level"),
     (facts::NAME, "Each line with @raft is a readable fact"),
     (MACHINE_LIMITS, "The simulated machine is large enough for the programs"),
     (RESOURCE_LIMITS, "Each server stays within its limits"),
@@ -271,6 +279,13 @@ impl Programs {
     #[must_use]
     pub fn with_stale_reads(mut self, pause: Option<Micros>) -> Self {
         self.history.final_reads_after = pause;
+        self
+    }
+
+    /// Sets the level that the transactions of the history must keep.
+    #[must_use]
+    pub fn with_isolation(mut self, isolation: Isolation) -> Self {
+        self.history.isolation = isolation;
         self
     }
 

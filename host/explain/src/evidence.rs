@@ -49,8 +49,9 @@ use faults::LastingFaults;
 use progress::Progress;
 use raftbox_check::duties::{Duties, MissedDuty};
 use raftbox_check::history::recorder::Recorder;
+use raftbox_check::history::transactions::Explanation;
 use raftbox_check::programs::{JudgedHistory, Programs};
-use raftbox_check::{Breach, BreachKind, Clue, Contradiction, LINEARIZABILITY};
+use raftbox_check::{Breach, BreachKind, Clue, Contradiction, LINEARIZABILITY, is_about_answers};
 use raftbox_event::{
     Cause, DiskFault, Effect, Endpoint, Event, EventNumber, Lever, MessageName, Micros, NodeId, Operation,
 };
@@ -158,6 +159,8 @@ pub struct Evidence {
     pub(crate) operations: Vec<TimedOperation>,
     /// The reason why the operations are not linearizable, if they are not.
     pub(crate) contradiction: Option<Contradiction>,
+    /// The anomaly of the transactions, if that is the reason.
+    pub(crate) anomaly: Option<Explanation>,
     /// The wrong answer, as the violation shows it.
     wrong_answer_text: Option<String>,
 
@@ -412,6 +415,7 @@ impl Evidence {
             }
         }
         self.contradiction = history.contradiction;
+        self.anomaly = history.anomaly;
     }
 
     fn add_guest_history(&mut self, recorder: &Recorder) {
@@ -443,7 +447,7 @@ impl Evidence {
     fn events_of(&self, breach: &Breach) -> RangeInclusive<EventNumber> {
         // A wrong answer is noticed only when it reaches its client. The faults that matter are those of the time in
         // which the server worked on it.
-        let wrong_answer = if breach.property == LINEARIZABILITY { self.wrong_answer() } else { None };
+        let wrong_answer = if is_about_answers(&breach.property) { self.wrong_answer() } else { None };
         match wrong_answer {
             Some(op) if let Some(reply) = self.guest_reply(op) => reply.sent..=reply.sent,
             Some(op) => {

@@ -22,6 +22,7 @@
 //! | `account` | the account as data |
 //! | `chain` | the lines so far, and the searches that several rules share |
 //! | `answers` | the rules for an answer that no order explains |
+//! | `transactions` | those for an anomaly of transactions |
 //! | `losses` | those for an acknowledged write that a crash has lost |
 //! | `reads` | the damaged files that a server has read |
 //! | `snapshots` | the origin of a server's state: its restart, or a snapshot and the server that took it |
@@ -63,6 +64,7 @@ mod snapshots;
 mod source;
 mod standstill;
 mod text;
+mod transactions;
 mod waits;
 
 pub use crate::account_line::Line;
@@ -80,7 +82,7 @@ pub use {
 use crate::evidence::Evidence;
 use chain::{Chain, quote_output};
 use raftbox_check::programs::{ELECTION_SAFETY, LIVENESS, MEMBER_CATCHES_UP, MEMBERS_AGREE};
-use raftbox_check::{Breach, BreachKind, Caveat, LINEARIZABILITY, claim};
+use raftbox_check::{Breach, BreachKind, Caveat, claim, is_about_answers};
 use raftbox_event::{Endpoint, NodeId, is_server, printable};
 
 impl FailureAccount {
@@ -112,8 +114,8 @@ impl FailureAccount {
         let mut headline = breach.sentence.clone();
 
         members::add_last_changes(&mut chain, &machines);
-        if property == LINEARIZABILITY
-            && let Some(wrong_answer) = answers::explain(&mut chain)
+        if is_about_answers(property)
+            && let Some(wrong_answer) = transactions::explain(&mut chain).or_else(|| answers::explain(&mut chain))
         {
             // The checker sees only the clients' history. This sentence also names the server.
             server = wrong_answer.server;

@@ -102,7 +102,11 @@ pub fn operation(operation: &Operation<'_>) -> String {
 /// Describes the call of an operation in a checked history: `put "7" of "k1"`. A single register's key is left out.
 pub(crate) fn describe_call(operation: &history::Operation) -> String {
     let (call, _answer) = operation.words();
-    if operation.key == history::REGISTER { call } else { format!("{call} of {}", history::shown(&operation.key)) }
+    if operation.key == history::REGISTER || operation.is_transaction() {
+        call
+    } else {
+        format!("{call} of {}", history::shown(&operation.key))
+    }
 }
 
 /// Describes the operation in the body of a client's request.

@@ -54,6 +54,7 @@ pub use start::Restart;
 use crate::keyword::keywords;
 use crate::step::{Name, When};
 use crate::{Scenario, Setting, Spelled};
+use raftbox_check::history::transactions::Isolation;
 use raftbox_event::units::{Ratio, Size, Span};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -241,6 +242,10 @@ pub struct Program {
     /// run has no result.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub rescue: bool,
+    /// For all clients: The level that the transactions of the history must keep: `"strict-serializable"` (the
+    /// default), `"serializable"` or `"snapshot-isolation"`. Only the default also demands linearizability.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub isolation: Option<Isolation>,
 }
 
 keywords! {

@@ -9,7 +9,7 @@
 
 use super::nodes::{Engine, Nodes, with_engine};
 use crate::environment::{ENDS_SEEDS, Environment};
-use raftbox_check::{Breach, Caveat, LINEARIZABILITY};
+use raftbox_check::{Breach, Caveat, is_about_answers};
 use raftbox_event::trace::Keep;
 use raftbox_event::{EventNumber, NodeId};
 use raftbox_explain::evidence::Evidence;
@@ -107,9 +107,9 @@ impl Nodes {
         environment: &Environment,
         interrupted: &AtomicBool,
     ) -> Result<Option<FailureAccount>, Abort> {
-        // Find the last event that the account needs. For linearizability, later answers can show that an operation
+        // Find the last event that the account needs. For a wrong answer, later answers can show that an operation
         // took effect. For other properties, it is the first harm that a client saw, or else the violation itself.
-        let last_event = if breach.property == LINEARIZABILITY {
+        let last_event = if is_about_answers(&breach.property) {
             EventNumber::MAX
         } else {
             FailureAccount::harm_of(breach, failures).unwrap_or(breach).event

@@ -301,24 +301,21 @@ impl Operation {
 }
 
 /// Turns a transaction of one step into that step. Returns whether it appends to a list.
-pub(super) fn unwrap_transaction(entry: &mut Entry<'_>) -> Result<bool, Mistake> {
-    let ("txn", Form::List(steps)) = (&*entry.f, &entry.value) else { return Ok(false) };
-    let step = if let [Form::List(step)] = &steps[..] { &step[..] } else { &[] };
-    let (f, key, value) = match step {
-        [f, key, value] if f.name() == Some("append") => ("append", key, value),
-        [f, key, value] if f.name() == Some("r") => ("read", key, value),
-        [f, key, value] if f.name() == Some("w") => ("write", key, value),
-        _ => {
-            let what =
-                "expected a transaction of one step, such as [[:append 7 1]] or [[:r 7 nil]]; Elle checks longer ones";
-            return Err(Mistake { line: entry.line, what: what.into() });
-        }
+pub(super) fn unwrap_transaction(entry: &mut Entry<'_>) -> bool {
+    let ("txn", Form::List(steps)) = (&*entry.f, &entry.value) else { return false };
+    let [Form::List(step)] = &steps[..] else { return false };
+    let [verb, key, value] = &step[..] else { return false };
+    let f = match verb.name() {
+        Some("append") => "append",
+        Some("r") => "read",
+        Some("w") => "write",
+        _ => return false,
     };
 
     entry.f = f.into();
     entry.key = Some(key.clone());
     entry.value = value.clone();
-    Ok(f == "append")
+    f == "append"
 }
 
 /// The operations on one key.

@@ -15,6 +15,8 @@
 use super::collections::Collections;
 use super::linearizability::Initial;
 use super::scope::{LeftOut, Model};
+use super::transactions::reader::{self, Unreadable, needs_transactions};
+use super::transactions::{Isolation, Transactions};
 use super::{Answer, Call, History, Operation, collections, entry, form, log_lines, maps, pairing, porcupine, times};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -26,8 +28,12 @@ pub use super::times::Order;
 /// A history, with the lines of its places.
 #[derive(Clone, Debug, Default)]
 pub struct Recorded {
-    /// The history.
+    /// The history. Of transactions, it has the projections onto single registers, if each must be linearizable.
     pub history: History,
+    /// Set if the history has a transaction of several steps, or must keep a weaker level than linearizability.
+    pub transactions: Option<Transactions>,
+    /// The first entry for which raftbox has no model. The history is then empty.
+    unsupported: Option<Mistake>,
     /// The operations that did not happen.
     failed: Vec<Operation>,
     /// The line number of each entry: that of place 1 is at index 0. It is empty if entries share lines.
@@ -50,10 +56,25 @@ impl Recorded {
         Self { history, is_ours: true, ..Self::default() }
     }
 
+    fn set_transactions(&mut self, transactions: Transactions) {
+        if transactions.isolation.has_real_time() {
+            (self.history, self.failed) = transactions.project();
+        } else {
+            self.left_out.mismatches = transactions.mismatch_count();
+        }
+        self.transactions = Some(transactions);
+    }
+
     /// Returns the parts of the file that are no part of the history.
     #[must_use]
     pub fn left_out(&self) -> &LeftOut {
         &self.left_out
+    }
+
+    /// Returns the first entry for which raftbox has no model. Such a history has no result.
+    #[must_use]
+    pub fn unsupported(&self) -> Option<&Mistake> {
+        self.unsupported.as_ref()
     }
 
     /// Whether a key is a set, a list, a queue or a lock.
@@ -148,15 +169,23 @@ pub fn value(text: &str) -> Result<Option<Vec<u8>>, String> {
 /// # Errors
 /// The first mistake.
 pub fn parse(text: &str) -> Result<Recorded, Mistake> {
+    parse_for(text, Isolation::default())
+}
+
+/// Like [`parse`], for a check at this isolation level.
+///
+/// # Errors
+/// The first mistake.
+pub fn parse_for(text: &str, isolation: Isolation) -> Result<Recorded, Mistake> {
     let is_ours = is_written_by_raftbox(text);
-    build(read_any_format(text)?, is_ours, Order::AsWritten, Trust::USUAL)
+    build(read_any_format(text)?, is_ours, Order::AsWritten, Trust::USUAL, isolation)
 }
 
 /// Reads a history, and sorts its entries if their times contradict their [order](Recorded::order).
 ///
 /// # Errors
 /// The first mistake.
-pub fn parse_by_time(text: &str) -> Result<Recorded, Mistake> {
+pub fn parse_by_time(text: &str, isolation: Isolation) -> Result<Recorded, Mistake> {
     let mut parsed = read_any_format(text)?;
     // Times in an unknown format can only be compared as texts.
     if let Some([_, (line, time)]) = parsed.unreadable_times.windows(2).find(|pair| pair[1].1 < pair[0].1) {
@@ -164,19 +193,19 @@ pub fn parse_by_time(text: &str) -> Result<Recorded, Mistake> {
         return Err(Mistake { line: *line, what: format!("the time seems to go back to {time}; {what}") });
     }
     let order = times::sort_if_needed(&mut parsed.entries);
-    build(parsed, is_written_by_raftbox(text), order, Trust::USUAL)
+    build(parsed, is_written_by_raftbox(text), order, Trust::USUAL, isolation)
 }
 
 /// Reads the lines of JSON that programs have printed. The web page calls only this reader, so its WebAssembly module
 /// needs no code for the other formats.
 pub fn parse_printed(text: &str) -> Result<Recorded, Mistake> {
-    parse_printed_trusting(text, Trust::USUAL)
+    parse_printed_trusting(text, Trust::USUAL, Isolation::default())
 }
 
 /// Like [`parse_printed`], with more or less trust in the guesses of the client.
-pub(crate) fn parse_printed_trusting(text: &str, trust: Trust<'_>) -> Result<Recorded, Mistake> {
+pub(crate) fn parse_printed_trusting(text: &str, trust: Trust<'_>, isolation: Isolation) -> Result<Recorded, Mistake> {
     let is_ours = false;
-    build(maps::read_entries(text, form::Syntax::Json)?, is_ours, Order::AsWritten, trust)
+    build(maps::read_entries(text, form::Syntax::Json)?, is_ours, Order::AsWritten, trust, isolation)
 }
 
 /// Returns each operation that has failed by an assumed status in printed lines, as its name and that status.
@@ -202,7 +231,13 @@ fn read_any_format(text: &str) -> Result<entry::Entries<'_>, Mistake> {
 }
 
 /// Turns entries into a history. `is_ours` says whether raftbox has written them.
-fn build(parsed: entry::Entries<'_>, is_ours: bool, order: Order, trust: Trust<'_>) -> Result<Recorded, Mistake> {
+fn build(
+    parsed: entry::Entries<'_>,
+    is_ours: bool,
+    order: Order,
+    trust: Trust<'_>,
+    isolation: Isolation,
+) -> Result<Recorded, Mistake> {
     let entry::Entries { mut entries, ignored, are_pairs, has_versions, mut left_out, .. } = parsed;
     if entries.is_empty() {
         return Err(match ignored {
@@ -211,9 +246,10 @@ fn build(parsed: entry::Entries<'_>, is_ours: bool, order: Order, trust: Trust<'
         });
     }
 
+    let has_transactions = !isolation.has_real_time() || entries.iter().any(needs_transactions);
     let mut has_list_transactions = false;
     for entry in &mut entries {
-        has_list_transactions |= collections::unwrap_transaction(entry)?;
+        has_list_transactions |= !has_transactions && collections::unwrap_transaction(entry);
         // raftbox leaves out operations without effect, so a failed compare-and-set found another value.
         entry.fail_means_mismatch |= is_ours;
         if entry.assumed_status.is_some_and(|status| trust.doubted_statuses.contains(&status)) {
@@ -233,30 +269,45 @@ fn build(parsed: entry::Entries<'_>, is_ours: bool, order: Order, trust: Trust<'
         left_out.quoted_numbers = entry::count_quoted_numbers(&entries);
     }
 
-    let collections = collections::rewrite(&mut entries, &pairs, has_list_transactions)?;
-    for entry in &mut entries {
-        entry.fail_means_mismatch |= entry.mismatch.is_some_and(|mismatch| mismatch <= trust.mismatch);
-    }
-    let (mut history, failed) = pairing::build_history(&entries, &pairs)?;
-    if !is_ours {
-        pairing::drop_echoes(&mut history.operations, &mut left_out);
-    }
-
-    let initial = if is_ours || has_versions { Initial::Absent } else { Initial::Unknown };
-    let first_open_request = pairs.iter().find(|pair| pair.ended.is_none()).map(|pair| pair.asked as u64 + 1);
     let mut recorded = Recorded {
-        history,
-        failed,
         lines,
         is_ours,
-        initial,
+        initial: if is_ours || has_versions { Initial::Absent } else { Initial::Unknown },
         order,
         ignored,
         left_out,
         has_versions,
-        collections,
-        first_open_request,
+        first_open_request: pairs.iter().find(|pair| pair.ended.is_none()).map(|pair| pair.asked as u64 + 1),
+        unsupported: pairs.iter().find_map(|pair| entries[pair.asked].check_is_supported().err()),
+        ..Recorded::default()
     };
+    if recorded.unsupported.is_some() {
+        return Ok(recorded);
+    }
+
+    if !has_transactions {
+        recorded.collections = collections::rewrite(&mut entries, &pairs, has_list_transactions)?;
+    }
+    for entry in &mut entries {
+        entry.fail_means_mismatch |= entry.mismatch.is_some_and(|mismatch| mismatch <= trust.mismatch);
+    }
+    if has_transactions {
+        match reader::read(&entries, &pairs, isolation) {
+            Ok(transactions) => {
+                // A history can be large, and its projection needs the memory.
+                drop(entries);
+                recorded.set_transactions(transactions);
+            }
+            Err(Unreadable::Unsupported(mistake)) => recorded.unsupported = Some(mistake),
+            Err(Unreadable::Invalid(mistake)) => return Err(mistake),
+        }
+        return Ok(recorded);
+    }
+
+    (recorded.history, recorded.failed) = pairing::build_history(&entries, &pairs)?;
+    if !is_ours {
+        pairing::drop_echoes(&mut recorded.history.operations, &mut recorded.left_out);
+    }
     if let Some(initial) = common_fixed_initial(&recorded) {
         recorded.initial = initial;
     }
@@ -306,6 +357,7 @@ fn output_entries(history: &History) -> Vec<OutputEntry> {
             Call::Put(value) | Call::Append(value) => format_value(Some(value)),
             Call::CompareAndSet(old, new) => format!("[{} {}]", format_value(old.as_deref()), format_value(Some(new))),
             Call::Increment(amount) => amount.to_string(),
+            Call::Transaction(_) => unreachable!("a history has only the projections of transactions"),
         };
         entries.push(OutputEntry { place: operation.asked, operation_index, kind: "invoke", value: argument.clone() });
 
@@ -314,7 +366,7 @@ fn output_entries(history: &History) -> Vec<OutputEntry> {
             Some((_, Answer::Length(length))) => ("ok", length.to_string()),
             Some((_, Answer::Number(sum))) => ("ok", sum.to_string()),
             Some((_, Answer::Swapped(false))) => ("fail", argument),
-            Some((_, Answer::Done | Answer::Swapped(true))) => ("ok", argument),
+            Some((_, Answer::Done | Answer::Swapped(true) | Answer::Reads(_))) => ("ok", argument),
             None => ("info", argument),
         };
         entries.push(OutputEntry { place: operation.returned_at(), operation_index, kind, value });
@@ -339,6 +391,7 @@ pub fn write(history: &History, time: impl Fn(u64) -> u64) -> String {
             Call::CompareAndSet(..) => "cas",
             Call::Append(_) => "append",
             Call::Increment(_) => "increment",
+            Call::Transaction(_) => "txn",
         };
         let source = if index == 0 { ":source :raftbox, " } else { "" };
         let key = format_value(Some(key));

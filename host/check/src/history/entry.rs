@@ -18,7 +18,24 @@ use std::borrow::Cow;
 use std::fmt;
 
 /// The names of all operations.
-pub(super) const OPERATION_NAMES: &str = "read, get, write, put, cas, append, delete, increment, add, decrement, enqueue, dequeue, drain, acquire, release, txn";
+pub(super) const OPERATION_NAMES: [&str; 16] = [
+    "read",
+    "get",
+    "write",
+    "put",
+    "cas",
+    "append",
+    "delete",
+    "increment",
+    "add",
+    "decrement",
+    "enqueue",
+    "dequeue",
+    "drain",
+    "acquire",
+    "release",
+    "txn",
+];
 
 /// One entry of a process.
 #[derive(Debug)]
@@ -98,6 +115,14 @@ impl Entry<'_> {
             "increment" => "add",
             f => f,
         }
+    }
+
+    /// Checks that raftbox has a model for its operation.
+    pub(super) fn check_is_supported(&self) -> Result<(), Mistake> {
+        if OPERATION_NAMES.contains(&&*self.f) {
+            return Ok(());
+        }
+        Err(self.mistake(format!("unknown operation :{}; supported are {}", self.f, OPERATION_NAMES.join(", "))))
     }
 
     pub(super) fn is_read(&self) -> bool {

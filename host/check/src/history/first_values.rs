@@ -88,7 +88,7 @@ fn first_value<'a>(history: &'a History, indexes: &[usize]) -> Option<&'a [u8]> 
                 first_writes.entry(value).or_insert(operation.asked);
             }
             Call::Append(_) | Call::Increment(_) => first_computed_write = first_computed_write.min(operation.asked),
-            Call::Get | Call::Delete => {}
+            Call::Get | Call::Delete | Call::Transaction(_) => {}
         }
     }
 

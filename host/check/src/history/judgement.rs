@@ -9,10 +9,11 @@
 //! put 1, get -> 1                  conclusive
 //! ```
 
-use super::edn::Recorded;
+use super::edn::{Mistake, Recorded};
 use super::first_values::{first_values, keys_without_default};
 use super::linearizability::{Checked, Counterexample, Initial, Options, Verdict, check_until};
 use super::scope::{Model, Object};
+use super::transactions::{Anomaly, AnomalyKind};
 use super::{Answer, Call, History, Operation, by_key, shown};
 use std::collections::BTreeSet;
 use std::fmt;
@@ -47,6 +48,19 @@ pub enum InconclusiveReason {
         /// The key.
         key: Vec<u8>,
     },
+    /// The transactions have this anomaly, unless a key began with a value that the history also writes.
+    AnomalyOrOldData(AnomalyKind),
+    /// A read can have got this value from several writes.
+    RepeatedValue {
+        /// The key.
+        key: Vec<u8>,
+        /// The value.
+        value: Vec<u8>,
+    },
+    /// The caller has stopped the check of transactions.
+    TimeLimit,
+    /// raftbox has no model for an entry.
+    Unsupported(Mistake),
 }
 
 impl fmt::Display for InconclusiveReason {
@@ -59,6 +73,20 @@ impl fmt::Display for InconclusiveReason {
                 f.write_str("no answer tests the effect of another operation; read after a write has succeeded")
             }
             Self::IgnoredLines => f.write_str("the ignored lines could change the verdict; correct or remove them"),
+            Self::AnomalyOrOldData(kind) => write!(
+                f,
+                "the answers show an anomaly ({}), unless a key began with a value that this history also writes",
+                kind.name()
+            ),
+            Self::RepeatedValue { key, value } => {
+                let (key, value) = (shown(key), shown(value));
+                write!(
+                    f,
+                    "several operations write {value} to {key}, so a read of it has no known source; write each value only once"
+                )
+            }
+            Self::TimeLimit => f.write_str("the time limit is over; raise --timeout"),
+            Self::Unsupported(Mistake { line, what }) => write!(f, "line {line}: {what}"),
             Self::EqualElements { key } => {
                 write!(f, "the queue {} has too many possible orders; enqueue each value only once", shown(key))
             }
@@ -84,7 +112,10 @@ impl InconclusiveReason {
 
     /// Whether a given first value could make the history conclusive.
     pub fn is_about_first_values(&self) -> bool {
-        matches!(self, Self::OnlyFirstValues | Self::OwnValue { .. } | Self::HiddenValue { .. })
+        matches!(
+            self,
+            Self::OnlyFirstValues | Self::OwnValue { .. } | Self::HiddenValue { .. } | Self::AnomalyOrOldData(_)
+        )
     }
 }
 
@@ -92,6 +123,8 @@ impl InconclusiveReason {
 pub struct Judgement<'a> {
     /// The result of the search for an order.
     pub checked: Checked,
+    /// The anomaly of the transactions, if they have one. Their keys are then not searched for an order.
+    pub anomaly: Option<Anomaly>,
     /// The reason why that result is no proof, if there is one.
     pub inconclusive_reason: Option<InconclusiveReason>,
     /// The keys that had a value before the first operation, sorted, each with that value. Empty if the caller gave the
@@ -99,6 +132,18 @@ pub struct Judgement<'a> {
     pub first_values: Vec<(&'a [u8], &'a [u8])>,
     /// The registers and collections.
     pub objects: Vec<Object>,
+}
+
+impl Judgement<'_> {
+    pub(super) fn of(checked: Checked) -> Self {
+        Self { checked, anomaly: None, inconclusive_reason: None, first_values: Vec::new(), objects: Vec::new() }
+    }
+
+    /// Whether the history breaks its promise.
+    #[must_use]
+    pub fn is_violated(&self) -> bool {
+        self.anomaly.is_some() || matches!(self.checked.report.verdict, Verdict::Not(_))
+    }
 }
 
 impl Recorded {
@@ -114,7 +159,9 @@ impl Recorded {
         let is_empty = |operation: &Operation| {
             matches!(operation.answered, Some((_, Answer::Value(None)))) && self.fixed_initial(operation).is_none()
         };
-        if !found.conflict.iter().chain([&found.culprit]).any(|index| is_empty(&self.history.operations[*index])) {
+        if self.transactions.is_some()
+            || !found.conflict.iter().chain([&found.culprit]).any(|index| is_empty(&self.history.operations[*index]))
+        {
             return false;
         }
         let mut rest = self.clone();
@@ -126,8 +173,16 @@ impl Recorded {
     ///
     /// An answer that needs such a value at first is then a violation, where [`judge`](Self::judge) is inconclusive.
     pub(crate) fn judge_without_old_data(&self) -> Judgement<'_> {
+        match &self.transactions {
+            Some(transactions) => self.judge_transactions_without_old_data(transactions),
+            None => self.judge_each_key_without_old_data(),
+        }
+    }
+
+    /// Like [`judge_without_old_data`](Self::judge_without_old_data), but checks only the linearizability of each key.
+    pub(crate) fn judge_each_key_without_old_data(&self) -> Judgement<'_> {
         let history = &self.history;
-        let mut judgement = self.judge(None, Options::default(), &|| false);
+        let mut judgement = self.judge_each_key(None, Options::default(), &|| false);
         let needs_guess = matches!(
             judgement.inconclusive_reason,
             Some(InconclusiveReason::OwnValue { .. } | InconclusiveReason::HiddenValue { .. })
@@ -147,9 +202,27 @@ impl Recorded {
         judgement
     }
 
-    /// Checks each key by its model, and says whether the history shows anything. `given` is the first value of plain
-    /// registers, if the user has given one.
+    /// Checks the history, and says whether it shows anything. `given` is the first value of plain registers, if the
+    /// user has given one.
     pub fn judge(&self, given: Option<&Initial>, options: Options, should_stop: &dyn Fn() -> bool) -> Judgement<'_> {
+        let Some(transactions) = &self.transactions else { return self.judge_each_key(given, options, should_stop) };
+        let mut judgement =
+            self.judge_transactions(transactions, given.unwrap_or(self.initial()), options, should_stop);
+        if self.ignored().is_some() {
+            // An ignored write could explain an anomaly.
+            judgement.anomaly = None;
+            judgement.inconclusive_reason = Some(InconclusiveReason::IgnoredLines);
+        }
+        judgement
+    }
+
+    /// Checks each key by its model, without regard to the others.
+    pub(crate) fn judge_each_key(
+        &self,
+        given: Option<&Initial>,
+        options: Options,
+        should_stop: &dyn Fn() -> bool,
+    ) -> Judgement<'_> {
         let history = &self.history;
 
         // The model of a collection or a lock fixes its first value. Keys with the same one are checked together.
@@ -189,7 +262,9 @@ impl Recorded {
 
         // So far, the reason is only about the registers.
         let reason = judgement.inconclusive_reason;
-        judgement.inconclusive_reason = if self.ignored().is_some() {
+        judgement.inconclusive_reason = if let Some(mistake) = self.unsupported() {
+            Some(InconclusiveReason::Unsupported(mistake.clone()))
+        } else if self.ignored().is_some() {
             // An ignored write could explain a contradiction.
             judgement.checked.report.verdict = Verdict::Linearizable;
             Some(InconclusiveReason::IgnoredLines)
@@ -263,7 +338,7 @@ fn judge_keys<'a>(
         Verdict::Linearizable => guess.or_else(|| missing_evidence(history, is_unknown.then_some(keys))),
         _ => None,
     };
-    Judgement { checked, inconclusive_reason, first_values, objects: Vec::new() }
+    Judgement { inconclusive_reason, first_values, ..Judgement::of(checked) }
 }
 
 /// Finds the first key that needs a first value which operations of the history write, or would have written.
@@ -284,7 +359,7 @@ fn find_own_first_value(
                 Call::Append(text) => !text.is_empty() && value.windows(text.len()).any(|part| part == text),
                 // Any first number could include a failed increment, which must have had no effect.
                 Call::Increment(amount) => have_failed && *amount != 0,
-                Call::Get | Call::Delete => false,
+                Call::Get | Call::Delete | Call::Transaction(_) => false,
             };
             if writes_value {
                 written_indexes.insert(index);

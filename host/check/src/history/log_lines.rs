@@ -88,7 +88,7 @@ fn parse_line(text: &str, line: u64) -> Result<ParsedLine<'_>, Mistake> {
 }
 
 fn is_operation(word: &str) -> bool {
-    OPERATION_NAMES.split(", ").any(|known| known == word)
+    OPERATION_NAMES.contains(&word)
 }
 
 /// Returns the mistake in a line that has an operation, but lacks a process or a valid type before it.

@@ -10,7 +10,7 @@
 //! The reader of histories first calls [`pair_entries`], then rewrites the entries of sets and other collections, and
 //! ends with [`build_history`]. The field `f` of an entry names its operation, and a [`Form`] is a parsed value.
 
-use super::entry::{Entry, EntryType, OPERATION_NAMES, Process};
+use super::entry::{Entry, EntryType, Process};
 use super::form::{Form, Mistake, text};
 use super::scope::LeftOut;
 use super::{Answer, Call, History, Operation};
@@ -40,7 +40,7 @@ pub(super) fn pair_entries(entries: &mut [Entry<'_>], left_out: &mut LeftOut) ->
     for (index, entry) in entries.iter().enumerate() {
         let Entry { process, f, .. } = entry;
         if entry.kind == EntryType::Invoke {
-            if has_keys_in_values && entry.key.is_none() {
+            if has_keys_in_values && entry.key.is_none() && f != "txn" {
                 let message =
                     format!("this :{f} has no key, but other entries have one: [key value]; {PAIR_AS_VALUE_HINT}");
                 return Err(entry.mistake(message));
@@ -81,6 +81,7 @@ fn check_result_matches(result: &Entry<'_>, request: &Entry<'_>) -> Result<(), M
 fn has_key_in_value(entry: &Entry<'_>) -> bool {
     // A compare-and-set always has a pair. With a key, it is `[key [old new]]`.
     let value = match (&*entry.f, &entry.value) {
+        ("txn", _) => return false,
         ("cas", Form::List(items)) => items.get(1).unwrap_or(&Form::Nil),
         (_, value) => value,
     };
@@ -88,7 +89,7 @@ fn has_key_in_value(entry: &Entry<'_>) -> bool {
 }
 
 fn move_keys_out_of_values(entries: &mut [Entry<'_>]) {
-    for entry in entries.iter_mut().filter(|entry| entry.key.is_none()) {
+    for entry in entries.iter_mut().filter(|entry| entry.key.is_none() && entry.f != "txn") {
         if let Form::List(items) = &mut entry.value
             && items.len() == 2
         {
@@ -101,17 +102,14 @@ fn move_keys_out_of_values(entries: &mut [Entry<'_>]) {
 
 /// Returns the history, and the operations that certainly had no effect. Their times count the entries from 1.
 pub(super) fn build_history(entries: &[Entry<'_>], pairs: &[Pair]) -> Result<(History, Vec<Operation>), Mistake> {
-    let process_numbers = number_named_processes(entries);
+    let processes = ProcessNumbers::of(entries);
     let time_of = |index: usize| index as u64 + 1;
 
     let mut history = History::default();
     let mut failed = Vec::new();
     for pair in pairs {
         let request = &entries[pair.asked];
-        let process = match &request.process {
-            Process::Number(number) => *number,
-            Process::Name(name) => process_numbers[&**name],
-        };
+        let process = processes.number(&request.process);
         let call = parse_call(&request.f, &request.value).map_err(|message| request.mistake(message))?;
         // `get` is the name in Porcupine's store of texts, where an absent key reads as an empty text.
         history.empty_is_absent |= request.f == "get";
@@ -135,24 +133,35 @@ pub(super) fn build_history(entries: &[Entry<'_>], pairs: &[Pair]) -> Result<(Hi
     Ok((history, failed))
 }
 
-/// Numbers the processes that have names, in alphabetical order and above all other processes.
-fn number_named_processes(entries: &[Entry<'_>]) -> BTreeMap<String, u64> {
-    let mut highest_number = 0;
-    let mut numbers = BTreeMap::new();
-    for entry in entries {
-        match &entry.process {
-            Process::Number(number) => highest_number = highest_number.max(*number),
-            Process::Name(name) if !numbers.contains_key(&**name) => {
-                numbers.insert(name.to_string(), 0);
-            }
-            Process::Name(_) => {}
+/// The numbers of the processes that have names: in alphabetical order, and above all other processes.
+pub(super) struct ProcessNumbers(BTreeMap<String, u64>);
+
+impl ProcessNumbers {
+    pub(super) fn number(&self, process: &Process<'_>) -> u64 {
+        match process {
+            Process::Number(number) => *number,
+            Process::Name(name) => self.0[&**name],
         }
     }
 
-    for (number, offset) in numbers.values_mut().zip(1..) {
-        *number = highest_number.saturating_add(offset);
+    pub(super) fn of(entries: &[Entry<'_>]) -> Self {
+        let mut highest_number = 0;
+        let mut numbers = BTreeMap::new();
+        for entry in entries {
+            match &entry.process {
+                Process::Number(number) => highest_number = highest_number.max(*number),
+                Process::Name(name) if !numbers.contains_key(&**name) => {
+                    numbers.insert(name.to_string(), 0);
+                }
+                Process::Name(_) => {}
+            }
+        }
+
+        for (number, offset) in numbers.values_mut().zip(1..) {
+            *number = highest_number.saturating_add(offset);
+        }
+        Self(numbers)
     }
-    numbers
 }
 
 /// Some clients of Jepsen's counters answer an `:add` with its own argument, and others with the sum. If all answers
@@ -202,7 +211,7 @@ fn parse_integer(form: &Form<'_>) -> Option<i64> {
     }
 }
 
-fn parse_call(f: &str, value: &Form<'_>) -> Result<Call, String> {
+pub(super) fn parse_call(f: &str, value: &Form<'_>) -> Result<Call, String> {
     let required = |value: &Form<'_>| value_bytes(value).ok_or_else(|| format!("this :{f} has no value"));
     let amount = || {
         parse_integer(value)
@@ -227,12 +236,12 @@ fn parse_call(f: &str, value: &Form<'_>) -> Result<Call, String> {
         }
         ("increment" | "add", _) => Call::Increment(amount()?),
         ("decrement", _) => Call::Increment(amount()?.checked_neg().ok_or("this number is too small")?),
-        _ => return Err(format!("unknown operation :{f}; supported are {OPERATION_NAMES}")),
+        _ => return Err(format!("a register has no operation :{f}")),
     })
 }
 
 /// Parses the value of a result of the type `:ok`.
-fn parse_answer(call: &Call, request: &Entry<'_>, result: &Entry<'_>) -> Result<Answer, Mistake> {
+pub(super) fn parse_answer(call: &Call, request: &Entry<'_>, result: &Entry<'_>) -> Result<Answer, Mistake> {
     Ok(match (call, &result.value, parse_integer(&result.value)) {
         (Call::Get, value, _) => Answer::Value(value_bytes(value)),
         (Call::CompareAndSet(..), Form::Word("false"), _) => Answer::Swapped(false),

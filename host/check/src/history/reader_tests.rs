@@ -7,6 +7,7 @@
 use super::edn::{Recorded, parse_by_time};
 use super::judgement::InconclusiveReason;
 use super::linearizability::{Initial, Options, Verdict};
+use super::transactions::Isolation;
 
 /// Expands a short form to the entries of Jepsen. Its parts are separated by `; `:
 ///
@@ -51,7 +52,7 @@ fn judge(recorded: &Recorded, given: Option<&Initial>) -> Result<bool, Inconclus
 
 /// Returns whether a history is linearizable, or the reason why it shows nothing.
 pub(super) fn verdict(text: &str) -> Result<bool, InconclusiveReason> {
-    judge(&parse_by_time(text).unwrap_or_else(|mistake| panic!("{mistake:?}\n{text}")), None)
+    judge(&parse_by_time(text, Isolation::default()).unwrap_or_else(|mistake| panic!("{mistake:?}\n{text}")), None)
 }
 
 #[test]
@@ -79,7 +80,7 @@ fn input_without_a_known_meaning_is_refused() {
         (porcupine(&[(":Op 2 :Value b", ":Value a")]), "but found a"),
         (porcupine(&[(":Op 0", "")]) + &edn("read = 1"), "like the others"),
     ] {
-        let mistake = parse_by_time(&text).unwrap_err();
+        let mistake = parse_by_time(&text, Isolation::default()).unwrap_err();
         assert!(mistake.what.contains(cause), "{text}: {mistake:?}");
     }
 }
@@ -158,7 +159,8 @@ fn a_history_without_an_observed_effect_is_no_pass() {
 #[test]
 fn rules_for_registers_do_not_apply_to_collections() {
     let mixed = edn("read [x nil] = [x 0]; acquire [l 1] = [l 1]; read [s nil] = [s []]");
-    let with = |first: &str| judge(&parse_by_time(&mixed).unwrap(), Some(&Initial::Value(first.into())));
+    let with =
+        |first: &str| judge(&parse_by_time(&mixed, Isolation::default()).unwrap(), Some(&Initial::Value(first.into())));
     assert_eq!(["0", "1"].map(with), [Ok(true), Ok(false)]);
     assert_eq!(verdict(&(mixed.clone() + &edn("release [m 1] = [m 1]"))), Ok(false));
     let old = ["invoke", "fail", "invoke", "ok"].map(|kind| format!("INFO jepsen.util - 0 :{kind} :acquire nil\n"));

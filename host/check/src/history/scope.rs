@@ -62,4 +62,6 @@ pub struct LeftOut {
     pub absent_keys: usize,
     /// The number of reads that return a number in quotation marks, although no request has such a value.
     pub quoted_numbers: usize,
+    /// The number of compare-and-sets that have found another value, at an isolation level that cannot judge that.
+    pub mismatches: usize,
 }

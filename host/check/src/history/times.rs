@@ -83,6 +83,7 @@ mod tests {
     use super::Order;
     use crate::history::edn::{parse, parse_by_time};
     use crate::history::linearizability::{Options, Verdict, check};
+    use crate::history::transactions::Isolation;
 
     /// One client writes 1 and reads it at 50. Another one writes 2 from `start` to `end`, in the lines 5 and 6. `time`
     /// formats the field of a time. Returns whether that is linearizable, and the order that was used.
@@ -92,7 +93,9 @@ mod tests {
         let line = |(process, kind, f, value, at)| {
             format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value},{}}}\n", time(at))
         };
-        let recorded = parse_by_time(&entries.into_iter().chain(later).map(line).collect::<String>()).unwrap();
+        let recorded =
+            parse_by_time(&entries.into_iter().chain(later).map(line).collect::<String>(), Isolation::default())
+                .unwrap();
         (check(&recorded.history, Options::default()).verdict == Verdict::Linearizable, recorded.order())
     }
 

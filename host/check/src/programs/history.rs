@@ -2,7 +2,7 @@
 //!
 //! Clients print each request and each result as an *entry*: one line of JSON with Jepsen's fields. `Programs` finds
 //! these lines with [`entry_in`], and collects them in a [`PrintedHistory`]. At the end of the run, that parses them
-//! like a file, and checks their linearizability.
+//! like a file, and checks their linearizability, and the isolation of their transactions.
 //!
 //! The built-in client must guess what a 4xx status means, unless the cluster file lists it. A violation counts only if
 //! it remains without those guesses. Otherwise the run has no result, and the user is asked to list the status.
@@ -11,18 +11,20 @@
 //! numbers back to the events of the run, and to their times.
 
 use super::disks::Disks;
-use super::{Clients, HISTORY};
+use super::{Clients, HISTORY, ISOLATION};
 use crate::history::entry::{EntryType, Mismatch, Trust};
 use crate::history::judgement::{InconclusiveReason, Judgement};
 use crate::history::linearizability::{Counterexample, Options, Verdict};
+use crate::history::transactions::{Explanation, Isolation};
 use crate::history::{Answer, Call, History, Operation, edn, shown, stale};
 use crate::linearizability::{count_answers, wrong_answer_breach};
-use crate::{Breach, Contradiction, LINEARIZABILITY, Missing, Ruling, Status};
+use crate::{Breach, BreachKind, Contradiction, LINEARIZABILITY, Missing, Ruling, Status};
 use raftbox_event::units::seconds;
 use raftbox_event::{EventNumber, Micros, printable};
 use raftbox_observe::EventRef;
 use raftbox_observe::log_line::LogLine;
 use std::borrow::Cow;
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Whether a line is an entry of a history, such as `{"process": 0, "type": "invoke", "f": "read", "key": "x"}`.
@@ -89,6 +91,7 @@ pub(super) struct PrintedHistory {
     inconclusive_reason: Option<String>,
     /// Set if reads may be stale. The client then pauses before its final reads, and this time lies in that pause.
     pub(super) final_reads_after: Option<Micros>,
+    pub(super) isolation: Isolation,
 }
 
 impl PrintedHistory {
@@ -118,7 +121,8 @@ impl PrintedHistory {
     /// `some_may_lag` matters only if reads may be stale. One current server then suffices for the final reads.
     pub(super) fn judge(&self, disks: &Disks, clients: &Clients, some_may_lag: bool) -> Option<JudgedHistory> {
         if let Some(reason) = &self.inconclusive_reason {
-            let ruling = Ruling::new(LINEARIZABILITY, Status::Unknown(reason.clone()));
+            let property = if self.isolation.has_real_time() { LINEARIZABILITY } else { ISOLATION };
+            let ruling = Ruling::new(property, Status::Unknown(reason.clone()));
             return Some(JudgedHistory::without_operations(ruling));
         }
 
@@ -155,55 +159,77 @@ impl PrintedHistory {
         some_may_lag: bool,
     ) -> Option<JudgedHistory> {
         let first_entry = self.entries.first()?;
-        let mut recorded = match edn::parse_printed_trusting(&self.text(), trust) {
-            Ok(recorded) => recorded,
-            Err(mistake) => {
-                let moment = self.event_of_line(mistake.line).unwrap_or(first_entry.moment);
-                let breach = Breach::new(HISTORY, moment, format!("{}: {}", seconds(moment.at), mistake.what));
-                return Some(JudgedHistory::without_operations(Ruling::new(HISTORY, breach.into())));
-            }
+        let without_result = |mistake: &edn::Mistake| {
+            let moment = self.event_of_line(mistake.line).unwrap_or(first_entry.moment);
+            let reason = format!("the history cannot be judged: {}: {}", seconds(moment.at), printable(&mistake.what));
+            Some(JudgedHistory::without_operations(Ruling::new(HISTORY, Status::Unknown(reason))))
         };
+        let mut recorded = match edn::parse_printed_trusting(&self.text(), trust, self.isolation) {
+            Ok(recorded) => recorded,
+            Err(mistake) => return without_result(&mistake),
+        };
+        if let Some(mistake) = recorded.unsupported() {
+            return without_result(mistake);
+        }
 
         let unfiltered = self.remove_allowed_stale_reads(&mut recorded.history, some_may_lag);
-        let Judgement { checked, mut inconclusive_reason, .. } = if clients.write_only_new_values {
-            recorded.judge_without_old_data()
-        } else {
-            recorded.judge(None, Options::default(), &|| false)
-        };
+        if let Some(transactions) = &mut recorded.transactions {
+            transactions.allows_stale_reads = self.final_reads_after.is_some();
+        }
+        let Judgement { checked, anomaly, mut inconclusive_reason, .. } = first_violation(&recorded, clients);
         // The checker has not seen the removed reads. If any read has returned a value, the history shows something.
         if unfiltered.iter().flatten().any(|operation| value_read(operation).is_some()) {
             inconclusive_reason.take_if(|reason| reason.shows_nothing());
         }
 
         let history = &recorded.history;
-        let mut contradiction = None;
-        let status = match checked.report.verdict {
+        let (operations, failed) = listed_operations(&recorded, unfiltered, &checked.report.verdict);
+        let (property, examined) = match &recorded.transactions {
+            Some(transactions) => (ISOLATION, transactions.counts().acknowledged),
+            None => (LINEARIZABILITY, count_answers(history)),
+        };
+        let mut judged = JudgedHistory {
+            includes_linearizability: property == ISOLATION && self.isolation.has_real_time(),
+            operations: self.with_event_numbers(operations),
+            failed: self.with_event_numbers(failed),
+            has_collections: recorded.has_collections(),
+            first_open_request: recorded.first_open_request.map(|line| self.event_of_line_or_last(line).number()),
+            ..JudgedHistory::without_operations(Ruling::new(property, Status::Held).after_examining(examined))
+        };
+
+        judged.ruling.status = match checked.report.verdict {
+            _ if let Some((transactions, anomaly)) = recorded.transactions.as_ref().zip(anomaly) => {
+                disks.with_posix_caveat(self.record_anomaly(transactions.explain(&anomaly), &mut judged)).into()
+            }
             Verdict::Not(counterexample) => {
                 let breach = self.describe_violation(&recorded, &counterexample);
                 let event_number = |line| self.event_of_line(line).unwrap_or_default().event;
-                contradiction = Some(Contradiction::new(history, &counterexample, event_number));
+                judged.contradiction = Some(Contradiction::new(history, &counterexample, event_number));
+                judged.ruling.property = LINEARIZABILITY;
+                judged.includes_linearizability = false;
                 disks.with_posix_caveat(breach).into()
             }
             Verdict::Unknown(_) => Status::Unknown("the history needs too much memory to check".into()),
-            Verdict::Linearizable => match inconclusive_reason {
-                None => Status::Held,
-                // Random faults can leave a client with few answers, but a run without any shows nothing.
-                Some(
-                    InconclusiveReason::NoValue | InconclusiveReason::OnlyFirstValues | InconclusiveReason::NoEffect,
-                ) => Status::Unobserved(Missing::any("read of a written value")),
-                Some(reason) => Status::Unknown(reason.to_string()),
-            },
+            Verdict::Linearizable => status_without_violation(inconclusive_reason),
         };
+        Some(judged)
+    }
 
-        Some(JudgedHistory {
-            ruling: Ruling::new(LINEARIZABILITY, status).after_examining(count_answers(history)),
-            operations: self.with_event_numbers(unfiltered.as_ref().unwrap_or(&history.operations)),
-            failed: self.with_event_numbers(recorded.failed()),
-            contradiction,
-            may_have_forgotten_owner: false,
-            has_collections: recorded.has_collections(),
-            first_open_request: recorded.first_open_request.map(|line| self.event_of_line_or_last(line).number()),
-        })
+    /// Adds an anomaly to `judged`, and returns its violation, at the event that printed the last answer that it needs.
+    fn record_anomaly(&self, mut anomaly: Explanation, judged: &mut JudgedHistory) -> Breach {
+        let culprit = &anomaly.participants[anomaly.culprit].operation;
+        let moment = culprit.answered.as_ref().map_or(self.last_event(), |(line, _)| self.event_of_line_or_last(*line));
+        let kind = BreachKind::Anomaly { name: anomaly.kind.name().into() };
+        let breach = Breach::new(ISOLATION, moment, anomaly.in_one_line()).kind(kind);
+
+        for participant in &mut anomaly.participants {
+            self.use_event_numbers(&mut participant.operation);
+        }
+        let mut conflict = Vec::from_iter(anomaly.participants.iter().map(|one| one.operation.asked));
+        let culprit = conflict.remove(anomaly.culprit);
+        judged.contradiction = Some(Contradiction { culprit, instead: Vec::new(), conflict, seen: Vec::new() });
+        judged.anomaly = Some(anomaly);
+        breach
     }
 
     /// If reads may be stale, this removes the allowed ones from the history, and returns its original operations.
@@ -261,16 +287,17 @@ impl PrintedHistory {
         Some(clause)
     }
 
-    /// Copies operations, and replaces their line numbers by event numbers.
-    fn with_event_numbers(&self, operations: &[Operation]) -> Vec<Operation> {
-        let mut operations = operations.to_vec();
-        for operation in &mut operations {
-            operation.asked = self.event_of_line_or_last(operation.asked).event;
-            if let Some((position, _)) = &mut operation.answered {
-                *position = self.event_of_line_or_last(*position).event;
-            }
-        }
+    fn with_event_numbers(&self, mut operations: Vec<Operation>) -> Vec<Operation> {
+        operations.iter_mut().for_each(|operation| self.use_event_numbers(operation));
         operations
+    }
+
+    /// Replaces the line numbers of an operation by event numbers.
+    fn use_event_numbers(&self, operation: &mut Operation) {
+        operation.asked = self.event_of_line_or_last(operation.asked).event;
+        if let Some((position, _)) = &mut operation.answered {
+            *position = self.event_of_line_or_last(*position).event;
+        }
     }
 
     fn event_of_line(&self, line: u64) -> Option<EventRef> {
@@ -284,6 +311,67 @@ impl PrintedHistory {
 
     fn last_event(&self) -> EventRef {
         self.entries.last().expect("a judged history has entries").moment
+    }
+}
+
+/// Judges a history. If it has an anomaly and also a key that is not linearizable, the result has the earlier of them.
+fn first_violation<'a>(recorded: &'a edn::Recorded, clients: &Clients) -> Judgement<'a> {
+    let has_no_old_data = clients.write_only_new_values;
+    let options = Options::default();
+    let judgement =
+        if has_no_old_data { recorded.judge_without_old_data() } else { recorded.judge(None, options, &|| false) };
+    let Some((transactions, anomaly)) = recorded.transactions.as_ref().zip(judgement.anomaly.as_ref()) else {
+        return judgement;
+    };
+
+    let of_keys = if has_no_old_data {
+        recorded.judge_each_key_without_old_data()
+    } else {
+        recorded.judge_each_key(None, options, &|| false)
+    };
+    let Verdict::Not(counterexample) = &of_keys.checked.report.verdict else { return judgement };
+
+    // If one answer shows both, a stale or lost write is better explained by its key alone.
+    let wrong_answer_at = recorded.history.operations[counterexample.culprit].returned_at();
+    let is_about_one_key = match wrong_answer_at.cmp(&transactions.revealed_at(anomaly)) {
+        Ordering::Equal => anomaly.needs_real_time(),
+        order => order.is_lt(),
+    };
+    if is_about_one_key { of_keys } else { judgement }
+}
+
+/// Returns one operation for each request of a history, and apart from them those that did not happen. `unfiltered`
+/// has the operations from before stale reads were removed.
+fn listed_operations(
+    recorded: &edn::Recorded,
+    unfiltered: Option<Vec<Operation>>,
+    verdict: &Verdict,
+) -> (Vec<Operation>, Vec<Operation>) {
+    let projections = unfiltered.unwrap_or_else(|| recorded.history.operations.clone());
+    let Some(transactions) = &recorded.transactions else { return (projections, recorded.failed().to_vec()) };
+    let (mut operations, mut failed) = transactions.whole_operations();
+
+    // The account of a key that is not linearizable needs what each transaction did to that key.
+    if let Verdict::Not(counterexample) = verdict {
+        let key = &recorded.history.operations[counterexample.culprit].key;
+        for (wholes, projections) in [(&mut operations, &projections[..]), (&mut failed, recorded.failed())] {
+            for projection in projections.iter().filter(|projection| projection.key == *key) {
+                let index = wholes.partition_point(|whole| whole.asked < projection.asked);
+                wholes[index].clone_from(projection);
+            }
+        }
+    }
+    (operations, failed)
+}
+
+fn status_without_violation(inconclusive_reason: Option<InconclusiveReason>) -> Status {
+    match inconclusive_reason {
+        None => Status::Held,
+        // Random faults can leave a client with few answers, but a run without any shows nothing.
+        Some(InconclusiveReason::NoValue | InconclusiveReason::OnlyFirstValues | InconclusiveReason::NoEffect) => {
+            Status::Unobserved(Missing::any("read of a written value"))
+        }
+        Some(reason) => Status::Unknown(reason.to_string()),
     }
 }
 
@@ -322,6 +410,7 @@ fn without_assumed_statuses(
     );
     violated.ruling.status = Status::Unknown(why);
     violated.contradiction = None;
+    violated.anomaly = None;
     Some(violated)
 }
 
@@ -340,12 +429,16 @@ fn value_read(operation: &Operation) -> Option<&[u8]> {
 pub struct JudgedHistory {
     /// The property, and whether the history has it.
     pub ruling: Ruling,
-    /// The operations.
+    /// Whether that ruling is on strict serializability, which includes the linearizability of each key.
+    includes_linearizability: bool,
+    /// The operations. A transaction is one of them.
     pub operations: Vec<Operation>,
     /// The operations that did not happen.
     pub failed: Vec<Operation>,
-    /// Why the history is not linearizable, if it is not.
+    /// The operations that no order explains, if there are any.
     pub contradiction: Option<Contradiction>,
+    /// The anomaly of the transactions, if the ruling is about one.
+    pub anomaly: Option<Explanation>,
     /// Whether a wrong guess can have left a lock to an owner that the client never releases.
     pub(super) may_have_forgotten_owner: bool,
     /// Whether it has a set, a list, a queue or a lock.
@@ -355,10 +448,19 @@ pub struct JudgedHistory {
 }
 
 impl JudgedHistory {
+    /// Returns its ruling, after that on linearizability if it implies one.
+    pub(super) fn rulings(&self) -> impl Iterator<Item = Ruling> {
+        let is_implied = self.includes_linearizability && !self.ruling.is_violated();
+        let implied = is_implied.then(|| Ruling { property: LINEARIZABILITY, ..self.ruling.clone() });
+        implied.into_iter().chain([self.ruling.clone()])
+    }
+
     /// The result for a history that was not parsed.
     fn without_operations(ruling: Ruling) -> Self {
         Self {
             ruling,
+            includes_linearizability: false,
+            anomaly: None,
             operations: Vec::new(),
             failed: Vec::new(),
             contradiction: None,

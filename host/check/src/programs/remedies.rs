@@ -3,7 +3,7 @@
 //! A result prints such a *remedy* after the word "add". It must name nothing that the cluster has, so it follows from
 //! the clients, the log rules, and the lines of this run.
 
-use super::{ELECTION_SAFETY, LIVENESS, MACHINE_LIMITS, MEMBER_CATCHES_UP, Programs};
+use super::{ELECTION_SAFETY, HISTORY, ISOLATION, LIVENESS, MACHINE_LIMITS, MEMBER_CATCHES_UP, Programs};
 use crate::{LINEARIZABILITY, Ruling, state_machine_safety, term_monotonic};
 use raftbox_observe::logs::progress::{APPLIED, TERM};
 
@@ -39,6 +39,10 @@ impl Programs {
             (LIVENESS, self.remedy_for_liveness()),
             (LINEARIZABILITY, self.remedy_for_history().to_owned()),
         ];
+        // With one of these rulings, the clients have printed a history.
+        if !is_off(ISOLATION) || !is_off(HISTORY) {
+            disabled.retain(|(property, _)| *property != LINEARIZABILITY);
+        }
         let is_listed_by_facts = |property| facts.disabled_rules.iter().any(|(listed, _)| *listed == property);
         disabled.retain(|(property, _)| is_off(property) && !is_listed_by_facts(*property));
 

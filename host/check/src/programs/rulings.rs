@@ -61,7 +61,7 @@ impl Programs {
         rulings.extend(self.resources.ruling());
         rulings.extend(self.log_rules_ruling());
         rulings.extend(self.rescue_ruling());
-        rulings.extend(history.map(|history| history.ruling.clone()));
+        rulings.extend(history.into_iter().flat_map(JudgedHistory::rulings));
 
         // A lock that the client has left to a forgotten owner blocks all its later operations.
         if history.is_some_and(|history| history.may_have_forgotten_owner) {

@@ -50,7 +50,7 @@ fn a_printed_history_is_judged_and_other_lines_are_not() {
     assert_eq!(history(&[WRITE, log, written, READ, &read(1)]), Some((super::super::LINEARIZABILITY, Verdict::Pass)));
     let Some((_, Verdict::Violated { event, what, .. })) = history(&[WRITE, written, READ, &read(2)]) else { panic!() };
     assert!(event == 4 && what.contains("3.000 s"), "{event} {what}");
-    assert!(matches!(history(&[&read(1)]), Some((HISTORY, Verdict::Violated { event: 1, .. }))));
+    assert!(matches!(history(&[&read(1)]), Some((HISTORY, Verdict::Unknown { .. }))));
 }
 
 #[test]

@@ -62,9 +62,14 @@ impl Evidence {
         earlier.rfind(|op| op.operation.key == read.operation.key && op.explains(read))
     }
 
-    /// Returns the name of an operation, such as `P2's put "7" of "k1"`.
+    /// Returns the name of an operation, such as `P2's put "7" of "k1"`. One in an anomaly also has its name there.
     pub(crate) fn operation_name(&self, op: &TimedOperation) -> String {
-        format!("{}'s {}", self.client_name(op), describe_call(&op.operation))
+        let name = format!("{}'s {}", self.client_name(op), describe_call(&op.operation));
+        let mut participants = self.anomaly.iter().flat_map(|anomaly| &anomaly.participants);
+        match participants.find(|participant| participant.operation.asked == op.operation.asked) {
+            Some(participant) => format!("{} ({name})", participant.name),
+            None => name,
+        }
     }
 
     /// Returns the answer to an operation. A long wrong answer keeps the part that differs from the possible ones.
@@ -174,7 +179,7 @@ impl Evidence {
         self.operations
             .iter()
             .filter(|other| other.began != op.began && duration.contains(&other.last_event()))
-            .any(|other| other.operation.key == op.operation.key && other.changes_key())
+            .any(|other| other.changes_key() && op.keys().any(|key| other.keys().any(|changed| changed == key)))
     }
 
     /// Says that a client has asked only the server that answered, although the last writes went to several servers.

@@ -31,9 +31,17 @@ impl TimedOperation {
         self.operation.call == Call::Delete && !self.has_failed
     }
 
-    /// Whether it writes or deletes its key.
+    /// Returns its key, or the keys of its steps.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &Vec<u8>> {
+        let steps = if let Call::Transaction(steps) = &self.operation.call { &steps[..] } else { &[] };
+        steps.iter().map(|(key, _)| key).chain(steps.is_empty().then_some(&self.operation.key))
+    }
+
+    /// Whether it writes or deletes a key.
     pub(crate) fn changes_key(&self) -> bool {
-        self.written_value().is_some() || self.deletes()
+        self.written_value().is_some()
+            || self.deletes()
+            || (self.operation.is_transaction() && !self.operation.is_read())
     }
 
     /// Whether it leaves its key as another operation has found it: with that value, or absent.

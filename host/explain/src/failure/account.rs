@@ -424,6 +424,7 @@ fn is_harm(breach: &Breach) -> bool {
 fn ending_line(breach: &Breach) -> Line {
     let label = match breach.kind {
         BreachKind::WrongAnswer { .. } => "a client gets a wrong answer".into(),
+        BreachKind::Anomaly { ref name } => format!("the answers show an anomaly: {name}"),
         _ => abridged(&breach.sentence, LABEL_MAX),
     };
     let line = Line::new(breach.moment(), ' ', &breach.sentence).labelled(&label).marked_as_harm();

@@ -29,7 +29,7 @@ use std::ops::Range;
 /// The most operations that contradict the answer in an account.
 const CONFLICTS_MAX: usize = 3;
 
-/// A violation of linearizability.
+/// A violation of linearizability, or of an isolation level.
 pub(super) struct WrongAnswer {
     /// The server that gave the answer.
     pub(super) server: Option<NodeId>,
@@ -170,7 +170,7 @@ fn servers_with_latest_value(evidence: &Evidence, read: &TimedOperation, missed:
 }
 
 /// Adds the loss of the last missed write that a crash has taken before the event `end`. Returns whether there is one.
-fn add_lost_write(chain: &mut Chain<'_>, missed: &[&TimedOperation], end: EventNumber) -> bool {
+pub(super) fn add_lost_write(chain: &mut Chain<'_>, missed: &[&TimedOperation], end: EventNumber) -> bool {
     let evidence = chain.evidence;
     for write in missed.iter().rev().filter(|op| op.changes_key()) {
         // A write must be durable once it is acknowledged, or once a read has seen it.
@@ -193,7 +193,12 @@ fn add_lost_write(chain: &mut Chain<'_>, missed: &[&TimedOperation], end: EventN
 /// Adds the role of the server that has answered, the origin of its state, and why it can have missed operations.
 ///
 /// `events` reach from the source to the wrong answer.
-fn add_server_state(chain: &mut Chain<'_>, server: NodeId, events: &Range<EventNumber>, missed: &[&TimedOperation]) {
+pub(super) fn add_server_state(
+    chain: &mut Chain<'_>,
+    server: NodeId,
+    events: &Range<EventNumber>,
+    missed: &[&TimedOperation],
+) {
     snapshots::add_reported_origin(chain, server, events);
     let role = chain.last_role(server, events.end);
     chain.add_incident(role);

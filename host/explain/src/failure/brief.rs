@@ -98,7 +98,7 @@ impl FailureAccount {
 
         // Add the headline if it says more than the message above these rows. For a wrong answer it always does,
         // because that message leaves the answer out.
-        let is_wrong_answer = matches!(self.breach.kind, BreachKind::WrongAnswer { .. });
+        let is_wrong_answer = matches!(self.breach.kind, BreachKind::WrongAnswer { .. } | BreachKind::Anomaly { .. });
         if is_wrong_answer || self.headline != self.breach.sentence {
             rows.push(BriefRow::unmarked(RowKind::Finding, "broken", self.headline.clone()));
         }

@@ -222,7 +222,8 @@ fn history(events: &[Event]) -> Option<(String, String)> {
         return None;
     }
     let text: String = entries.iter().map(|event| format!("{}\n", event.text.trim())).collect();
-    let recorded = match edn::parse(&text) {
+    let supported = |recorded: edn::Recorded| recorded.unsupported().cloned().map_or(Ok(recorded), Err);
+    let recorded = match edn::parse(&text).and_then(supported) {
         Ok(recorded) => recorded,
         Err(mistake) => {
             let line = usize::try_from(mistake.line).ok().and_then(|line| entries.get(line.checked_sub(1)?));

@@ -35,6 +35,7 @@ impl GroupKey {
         match &breach.kind {
             // The operations around a wrong answer differ in each run, so only its kind counts.
             BreachKind::WrongAnswer { call, .. } => Self::of_message(&breach.property, call),
+            BreachKind::Anomaly { name } => Self::of_message(&breach.property, name),
             BreachKind::Exit { test, message, .. } => {
                 Self::new(&breach.property, test.as_deref(), &breach.with_caveats(message))
             }

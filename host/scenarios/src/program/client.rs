@@ -152,6 +152,10 @@ impl Program {
             return misplaced_key(key, "[client]");
         }
 
+        if table != ProgramKey::Client && self.isolation.is_some() {
+            return misplaced_key("isolation", "[client]");
+        }
+
         // The built-in client and a user's program each have keys that the other cannot use.
         if self.protocol.is_none() {
             let keys = [
@@ -216,7 +220,11 @@ impl Program {
     /// Checks the requests `read`, `write`, `cas` and `delete`.
     fn check_operations(&self, workload: Workload) -> Checked {
         if workload != Workload::Register {
-            let keys = [("delete", self.delete.is_some()), ("stale_reads", self.stale_reads)];
+            let keys = [
+                ("delete", self.delete.is_some()),
+                ("stale_reads", self.stale_reads),
+                ("isolation", self.isolation.is_some()),
+            ];
             refuse_keys_of("a client for registers", &keys)?;
         }
         let has_several_registers = workload == Workload::Register && self.keys != Some(1);

@@ -17,6 +17,7 @@ use crate::limits::Limits;
 use crate::plan::Plan;
 use crate::step::{Act, Name};
 use crate::{FaultKind, FaultTrait, Protocol, Scenario, Workload};
+use raftbox_check::history::transactions::Isolation;
 use raftbox_check::programs::{Clients, ExitRules, Latencies, OperatorSettings, Programs, Starts};
 use raftbox_event::{Endpoint, Lever, NodeId};
 use raftbox_observe::facts::RaftNodes;
@@ -56,6 +57,7 @@ impl Plan {
             .with_clients(scenario.client_checks())
             .with_operator(scenario.operator_checks())
             .with_stale_reads(middle_of_pause)
+            .with_isolation(scenario.isolation())
             .with_replicas(scenario.progress_reader(), majority_timeout)
             .with_limits(scenario.limits.as_ref().map(Limits::amounts).unwrap_or_default())
             .with_excuses(scenario.has_excuses())
@@ -73,6 +75,12 @@ impl Scenario {
     #[must_use]
     pub fn has_stale_reads(&self) -> bool {
         self.client.as_ref().is_some_and(|client| client.stale_reads)
+    }
+
+    /// Returns the level that the transactions of the clients must keep.
+    #[must_use]
+    pub fn isolation(&self) -> Isolation {
+        self.client.as_ref().and_then(|client| client.isolation).unwrap_or_default()
     }
 
     /// Returns the value of `stale_reads`, or `None` if this client cannot have that key.

@@ -1,4 +1,5 @@
-//! `check`: checks whether histories are linearizable. Any program can have recorded them.
+//! `check`: checks whether histories are linearizable, and their transactions isolated. Any program can have recorded
+//! them.
 //!
 //! A *history* lists the calls and the replies of all clients. The checker in `raftbox_check` searches for an order of
 //! the operations that explains all replies. Its [`Judgement`] can carry a *doubt*: an order exists, but proves little,
@@ -19,8 +20,8 @@ use crate::cli::results::history::{LoadedHistory, Outcome, outcome};
 use crate::environment::Environment;
 use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::linearizability::drawing::{self, PAGE_MARK, PICTURE_MARK};
-use raftbox_check::history::linearizability::{Counterexample, Initial, Options, Verdict};
-use raftbox_check::history::shown;
+use raftbox_check::history::linearizability::{Initial, Options, Verdict};
+use raftbox_check::history::{shown, transactions};
 use raftbox_event::units::{Size, Span};
 use raftbox_tools::files;
 use raftbox_tools::search::Stopwatch;
@@ -31,6 +32,7 @@ use std::time::{Duration, Instant};
 /// The result for a history, with its cost.
 struct CheckResult {
     outcome: Outcome,
+    promise: &'static str,
     memory_bytes: u64,
 }
 
@@ -56,15 +58,19 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
 
     let count = |outcome| results.iter().filter(|result| result.outcome == outcome).count();
     let totals = Totals {
-        linearizable: count(Outcome::Linearizable),
-        not_linearizable: count(Outcome::NotLinearizable),
+        promise: results
+            .first()
+            .map(|first| first.promise)
+            .filter(|first| results.iter().all(|one| one.promise == *first)),
+        passed: count(Outcome::Passed),
+        violated: count(Outcome::Violated),
         inconclusive: count(Outcome::Inconclusive),
         cpu_time: stopwatch.read().cpu,
         memory: Size(results.iter().map(|result| result.memory_bytes).max().unwrap_or(0)),
     };
     check::text::print_totals(&totals, args, text_out)?;
 
-    if totals.not_linearizable > 0 {
+    if totals.violated > 0 {
         Ok(exit_code::FAILURE)
     } else if totals.inconclusive > 0 {
         Ok(exit_code::NO_RESULT)
@@ -73,7 +79,7 @@ pub(crate) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     }
 }
 
-/// Checks one history, and prints its result. The first history that is not linearizable is drawn into the files of
+/// Checks one history, and prints its result. The first history with a violation is drawn into the files of
 /// `pending_pictures`, which empties that list.
 fn check_file(
     file: &Path,
@@ -82,7 +88,7 @@ fn check_file(
     environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<CheckResult, Error> {
-    let loaded = load::read(file)?;
+    let loaded = load::read(file, args.isolation)?;
     let given_initial = args.initial.as_ref();
     let infers_first_values = *given_initial.unwrap_or(loaded.recorded.initial()) == Initial::Unknown;
 
@@ -99,17 +105,23 @@ fn check_file(
     if is_text && let Some(warning) = &loaded.warning {
         check::text::print_warning(file, warning, out)?;
     }
-    let is_omitted = args.quiet && outcome == Outcome::Linearizable;
+    let is_omitted = args.quiet && outcome == Outcome::Passed;
     if !is_omitted && is_text {
         check::text::print_result(file, &loaded, &judgement, reason.as_deref(), environment, out)?;
-        if outcome == Outcome::Linearizable && infers_first_values {
+        if outcome == Outcome::Passed && infers_first_values {
             check::text::print_first_values(&judgement.first_values, environment, out)?;
         }
     } else if !is_omitted {
         writeln!(out, "{}", check::json::object(file, &loaded, &judgement, reason.as_deref(), infers_first_values))?;
     }
 
-    if let Verdict::Not(counterexample) = &judgement.checked.report.verdict {
+    let name_time = |position| loaded.describe_position(position);
+    if let Some(anomaly) = loaded.anomaly(&judgement) {
+        for picture in pending_pictures.drain(..) {
+            let draw = if picture.is_page { transactions::drawing::page } else { transactions::drawing::draw };
+            picture.write(&draw(&anomaly, &name_time), &mut output_if(is_text, out))?;
+        }
+    } else if let Verdict::Not(counterexample) = &judgement.checked.report.verdict {
         if is_text
             && !loaded.is_from_run_file()
             && loaded.recorded.needs_empty_reads(counterexample, given_initial, options, &has_timed_out)
@@ -117,10 +129,11 @@ fn check_file(
             check::text::print_note_on_knossos(environment, out)?;
         }
         for picture in pending_pictures.drain(..) {
-            picture.draw(&loaded, counterexample, &mut output_if(is_text, out))?;
+            let draw = if picture.is_page { drawing::page } else { drawing::draw };
+            picture.write(&draw(&loaded.recorded.history, counterexample, &name_time), &mut output_if(is_text, out))?;
         }
     }
-    Ok(CheckResult { outcome, memory_bytes: judgement.checked.report.bytes })
+    Ok(CheckResult { outcome, promise: loaded.promise(), memory_bytes: judgement.checked.report.bytes })
 }
 
 /// Returns why a result is inconclusive, and what the user can do. Returns `None` for any other result. `expired_limit`
@@ -192,10 +205,7 @@ impl<'a> Picture<'a> {
         )
     }
 
-    /// Draws a counterexample.
-    fn draw(&self, loaded: &LoadedHistory, counterexample: &Counterexample, out: &mut dyn Write) -> Result<(), Error> {
-        let draw = if self.is_page { drawing::page } else { drawing::draw };
-        let text = draw(&loaded.recorded.history, counterexample, &|position| loaded.describe_position(position));
+    fn write(&self, text: &str, out: &mut dyn Write) -> Result<(), Error> {
         self.check()?;
         files::write_new(self.flag, self.file, text.as_bytes())?;
         Ok(writeln!(out, "  drawing written to {}", self.file.display())?)

@@ -7,6 +7,7 @@
 use raftbox_check::history::edn;
 use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::linearizability::Verdict;
+use raftbox_check::history::transactions::{Counts, Explanation};
 use raftbox_event::units::Size;
 use std::time::Duration;
 
@@ -31,6 +32,26 @@ impl LoadedHistory {
         }
     }
 
+    /// Returns the word for this history if it passes.
+    pub(crate) fn promise(&self) -> &'static str {
+        self.recorded.transactions.as_ref().map_or("linearizable", |transactions| transactions.isolation.adjective())
+    }
+
+    /// Counts its operations. A transaction is one.
+    pub(crate) fn counts(&self) -> Counts {
+        if let Some(transactions) = &self.recorded.transactions {
+            return transactions.counts();
+        }
+        let operations = &self.recorded.history.operations;
+        let acknowledged = operations.iter().filter(|operation| operation.answered.is_some()).count();
+        Counts { acknowledged, failed: self.recorded.failed().len(), unknown: operations.len() - acknowledged }
+    }
+
+    /// Describes the anomaly of its transactions, if they have one.
+    pub(crate) fn anomaly(&self, judgement: &Judgement<'_>) -> Option<Explanation> {
+        Some(self.recorded.transactions.as_ref()?.explain(judgement.anomaly.as_ref()?))
+    }
+
     pub(crate) fn line(&self, position: u64) -> Option<u64> {
         if self.is_from_run_file() { None } else { self.recorded.line(position) }
     }
@@ -39,23 +60,25 @@ impl LoadedHistory {
 /// The result for a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    Linearizable,
-    NotLinearizable,
+    Passed,
+    Violated,
     Inconclusive,
 }
 
 pub(crate) fn outcome(judgement: &Judgement<'_>) -> Outcome {
     match &judgement.checked.report.verdict {
-        Verdict::Linearizable if judgement.inconclusive_reason.is_none() => Outcome::Linearizable,
-        Verdict::Not(_) => Outcome::NotLinearizable,
-        Verdict::Linearizable | Verdict::Unknown(_) => Outcome::Inconclusive,
+        _ if judgement.is_violated() => Outcome::Violated,
+        Verdict::Linearizable if judgement.inconclusive_reason.is_none() => Outcome::Passed,
+        _ => Outcome::Inconclusive,
     }
 }
 
 /// The numbers of histories with each outcome, and the cost of checking them.
 pub(crate) struct Totals {
-    pub(crate) linearizable: usize,
-    pub(crate) not_linearizable: usize,
+    pub(crate) passed: usize,
+    pub(crate) violated: usize,
+    /// The promise that all of them were checked for, if it is the same.
+    pub(crate) promise: Option<&'static str>,
     pub(crate) inconclusive: usize,
     pub(crate) cpu_time: Duration,
     /// The most memory that one history has needed.

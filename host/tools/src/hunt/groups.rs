@@ -18,7 +18,7 @@
 //! too. A known bug of a Raft library must not hide the user's own, so the failure after it counts as the first one.
 
 use raftbox_check::programs::{ELECTION_SAFETY, PROGRAMS};
-use raftbox_check::{LINEARIZABILITY, is_step_rule};
+use raftbox_check::{is_about_answers, is_step_rule};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::judgement::{Failure, GroupKey};
 use serde::{Deserialize, Serialize};
@@ -88,12 +88,12 @@ impl Tested {
     fn may_follow(self, first: &Failure, failure: &Failure) -> bool {
         let is_of_server = |one: &Failure| one.exit.as_ref().is_some_and(|exit| exit.is_server);
         let is_wrong_answer =
-            failure.event.is_some() && [LINEARIZABILITY, ELECTION_SAFETY].contains(&&*failure.property);
+            failure.event.is_some() && (is_about_answers(&failure.property) || failure.property == ELECTION_SAFETY);
         match self {
             Self::Guests => true,
             // A stale read, which a server may even document, cannot cause a broken rule of Raft. So that is a separate
             // group.
-            Self::Programs if first.property == LINEARIZABILITY && is_step_rule(&failure.property) => false,
+            Self::Programs if is_about_answers(&first.property) && is_step_rule(&failure.property) => false,
             // Clients get no answers from a server that has ended, but wrong answers have their own cause.
             Self::Programs if is_of_server(first) => !is_of_server(failure) && !is_wrong_answer,
             Self::Programs => failure.property != PROGRAMS && !is_wrong_answer,
@@ -193,7 +193,10 @@ mod tests {
         let mut groups = FailureGroups::of(Tested::Programs);
         assert!(groups.insert(1, &[ends("S1", 1, one), ends("S2", 2, one), ends("C1", 3, "1")]));
         assert!(!groups.insert(2, &[ends("S3", 1, &one.replace('3', "7"))]), "another machine, and another number");
-        assert!(groups.insert(3, &[ends("S2", 1, one), ends("S2", 4, other), broken(LINEARIZABILITY, 5, "stale")]));
+        assert!(groups.insert(
+            3,
+            &[ends("S2", 1, one), ends("S2", 4, other), broken(raftbox_check::LINEARIZABILITY, 5, "stale")]
+        ));
         assert!(groups.insert(4, &[ends("S1", 6, "3")]) && groups.insert(5, &[ends("S1", 7, "4")]));
         let test = |name: &str| broken(PROGRAMS, 8, &format!("C1 fails {name}: it failed"));
         assert!(groups.insert(6, &[test("Test2A"), test("Test2B")]));

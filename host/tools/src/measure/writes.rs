@@ -57,7 +57,7 @@ impl Answers {
 
     fn add(&mut self, operation: &Operation, time_of: &dyn Fn(u64) -> Micros) {
         match &operation.answered {
-            Some((position, _)) if operation.call == Call::Get => self.reads.push(time_of(*position)),
+            Some((position, _)) if operation.is_read() => self.reads.push(time_of(*position)),
             Some((position, _)) => self.others.push(time_of(*position)),
             None => self.last_vain_attempt = self.last_vain_attempt.max(Some(time_of(operation.asked))),
         }
@@ -98,18 +98,22 @@ impl Writes {
             index.and_then(|index| times.get(index)).copied().unwrap_or(end)
         };
 
-        for operation in &recorded.history.operations {
+        let (operations, failed) = match &recorded.transactions {
+            Some(transactions) => transactions.whole_operations(),
+            None => (recorded.history.operations.clone(), recorded.failed().to_vec()),
+        };
+        for operation in &operations {
             writes.add(operation, &time_of_line);
             answers.add(operation, &time_of_line);
         }
 
         // A compare-and-set also fails in a healthy cluster, so its failure is no sign of an outage.
-        let failed = recorded.failed().iter().filter(|operation| !matches!(operation.call, Call::CompareAndSet(..)));
+        let failed = failed.iter().filter(|operation| !matches!(operation.call, Call::CompareAndSet(..)));
         for operation in failed {
             answers.add(operation, &time_of_line);
             let asked_at = time_of_line(operation.asked);
             if asked_at < end {
-                writes.has_attempt |= operation.call != Call::Get;
+                writes.has_attempt |= !operation.is_read();
                 writes.last_unsuccessful_at = writes.last_unsuccessful_at.max(Some(asked_at));
             }
         }
@@ -122,7 +126,7 @@ impl Writes {
         if asked_at >= self.end {
             return;
         }
-        self.has_attempt |= operation.call != Call::Get;
+        self.has_attempt |= !operation.is_read();
 
         let Some((position, answer)) = &operation.answered else {
             self.last_unsuccessful_at = self.last_unsuccessful_at.max(Some(asked_at));
@@ -132,7 +136,7 @@ impl Writes {
         if answered_at >= self.end {
             // A client that waits for a read cannot write either.
             self.last_unsuccessful_at = Some(self.end);
-        } else if operation.call != Call::Get && *answer != Answer::Swapped(false) {
+        } else if !operation.is_read() && *answer != Answer::Swapped(false) {
             self.successes.push(answered_at);
             self.latencies.push(answered_at.saturating_sub(asked_at));
         }

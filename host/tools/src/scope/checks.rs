@@ -10,7 +10,7 @@
 
 use super::{Absence, Item, Scope, Topic};
 use raftbox_check::programs::{LOG_RULES, MACHINE_LIMITS, Programs};
-use raftbox_check::{Excuse, LINEARIZABILITY, Ruling};
+use raftbox_check::{Excuse, LINEARIZABILITY, Ruling, is_about_answers};
 use raftbox_event::printable;
 use raftbox_observe::client_line::REPLIES;
 use raftbox_observe::client_line::etcd::WATCH_REQUEST;
@@ -35,7 +35,7 @@ const OPTIONAL_ACTIONS: [&str; 3] = ["changes of leader", SNAPSHOTS, WATCH_REQUE
 fn absence_of_property(scenario: &Scenario, property: &str) -> Absence {
     let is_scripted = scenario.expect.is_some() || !scenario.step.is_empty();
     match (scenario.has_programs(), property) {
-        (true, LINEARIZABILITY) => Absence::Certain,
+        (true, _) if is_about_answers(property) => Absence::Certain,
         (true, _) if scenario.nodes > 1 => Absence::Missed,
         // A scripted scenario can be about something else than the requests of clients.
         (false, LINEARIZABILITY) if !is_scripted => Absence::Missed,
@@ -227,6 +227,10 @@ impl Scope {
     fn add_skipped_checks(&mut self, scenario: &Scenario, programs: &Programs) {
         if scenario.has_stale_reads() {
             self.add(Topic::LeftOut, "the age of reads", Item::counted(1).because("the file has `stale_reads = true`"));
+        }
+        if !scenario.isolation().has_real_time() {
+            let why = "the file has a weaker level in `isolation`";
+            self.add(Topic::LeftOut, "the order of operations in real time", Item::counted(1).because(why));
         }
         for part in programs.left_out() {
             self.add(Topic::LeftOut, part.name, Item::counted(part.count).because(part.why));

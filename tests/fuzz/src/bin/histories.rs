@@ -5,6 +5,7 @@
 use libfuzzer_sys::fuzz_target;
 use raftbox_check::history::edn::{self, Recorded};
 use raftbox_check::history::linearizability::Options;
+use raftbox_check::history::transactions::Isolation;
 use raftbox_fuzz::{read_texts, string_literals, write_corpus, write_dictionary};
 
 /// The most operations of a history that is also checked. The time of a check can grow exponentially.
@@ -26,7 +27,7 @@ const EXAMPLES: [&str; 8] = [
 fuzz_target!(init: prepare(), |input: &[u8]| {
     let text = String::from_utf8_lossy(input);
     drop(edn::value(&text));
-    for parse in [edn::parse, edn::parse_by_time, edn::parse_printed] {
+    for parse in [edn::parse, |text| edn::parse_by_time(text, Isolation::SnapshotIsolation), edn::parse_printed] {
         if let Ok(recorded) = parse(&text) {
             exercise(&recorded);
         }

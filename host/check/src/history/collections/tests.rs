@@ -6,7 +6,6 @@
 //! There, `read = [1]` is a whole operation with its answer. `0 invoke add 1` only begins an operation of process 0. As
 //! in Jepsen, it ends with `ok`, with `fail` if it had no effect, or with `info` if its outcome is unknown.
 
-use crate::history::edn;
 use crate::history::entry::EntryType::{self, Fail, Info, Ok as Done};
 use crate::history::reader_tests::{self, verdict};
 use crate::history::scope::Model::{self, List, Lock, Queue, Set, VersionedRegister};
@@ -314,10 +313,4 @@ fn each_kind_has_its_violations_and_similar_correct_histories() {
     ] {
         assert_eq!([right, wrong].map(|end| holds(&format!("{start}; {end}"))), [true, false], "{start}; {wrong}");
     }
-}
-
-#[test]
-fn a_longer_transaction_is_refused() {
-    let mistake = edn::parse("{:process 0, :type :invoke, :f :txn, :value [[:r 1 nil] [:r 2 nil]]}").unwrap_err();
-    assert!(mistake.what.contains("one step"), "{mistake:?}");
 }

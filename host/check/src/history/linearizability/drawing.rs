@@ -36,7 +36,7 @@ const LEGEND_HEIGHT: usize = 44;
 const BASELINE_OFFSET: usize = 4;
 
 /// Colours for light and dark mode. A bar's outline and its sign repeat the information of its colour.
-const STYLE: &str = "\
+pub(in crate::history) const STYLE: &str = "\
 svg{color-scheme:light dark;--paper:#fff;--ink:#14181f;--faint:#566171;--line:#dde2e9;--fill:#eef1f5;--bad:#c8321f;\
 --bad-soft:#fdebe7;--wrote:#2456e6;background:var(--paper);font:13px ui-monospace,Menlo,Consolas,monospace}\
 @media(prefers-color-scheme:dark){svg{--paper:#0e1116;--ink:#e9edf2;--faint:#9aa6b5;--line:#29313b;--fill:#161b22;\
@@ -94,7 +94,7 @@ impl Bar<'_> {
     }
 }
 
-fn text_width(text: &str) -> usize {
+pub(in crate::history) fn text_width(text: &str) -> usize {
     text.chars().count() * LETTER_WIDTH
 }
 
@@ -263,16 +263,20 @@ fn draw_bar(bar: &Bar<'_>, lane_y: usize, name_time: &dyn Fn(u64) -> String) -> 
 /// The same picture in a page, with the explanation as text below it.
 #[must_use]
 pub fn page(history: &History, found: &Counterexample, name_time: &dyn Fn(u64) -> String) -> String {
-    let words = escaped(&explain(history, found, name_time).join("\n"));
-    let title = escaped(&headline(history, found));
+    page_around(&headline(history, found), &picture(history, found, name_time, 0), &explain(history, found, name_time))
+}
+
+/// Returns a page with a title, a picture, and lines of text.
+pub(in crate::history) fn page_around(title: &str, picture: &str, lines: &[String]) -> String {
+    let words = escaped(&lines.join("\n"));
+    let title = escaped(title);
     let style = "body{font:15px/1.5 system-ui,sans-serif;margin:16px;color-scheme:light dark}\
                  main div{overflow-x:auto}pre{white-space:pre-wrap}";
     format!(
         "{PAGE_MARK}\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width\">\n<title>{title}</title>\n<style>{style}</style>\n\
-         <main>\n<h1>{title}</h1>\n<div tabindex=\"0\" role=\"region\" aria-label=\"operations\">{}</div>\n\
-         <pre>{words}</pre>\n</main>\n</html>\n",
-        picture(history, found, name_time, 0)
+         <main>\n<h1>{title}</h1>\n<div tabindex=\"0\" role=\"region\" aria-label=\"operations\">{picture}</div>\n\
+         <pre>{words}</pre>\n</main>\n</html>\n"
     )
 }
 

@@ -141,6 +141,7 @@ fn to_value_op(values: &mut Values, operation: &Operation) -> Option<ValueOp> {
         (Call::Append(suffix), _) => ValueOp::Append(values.intern(Some(suffix)), None),
         (Call::Increment(amount), Some(Answer::Number(sum))) => ValueOp::Add(*amount, Some(*sum)),
         (Call::Increment(amount), _) => ValueOp::Add(*amount, None),
+        (Call::Transaction(_), _) => unreachable!("a history has only the projections of transactions"),
     })
 }
 

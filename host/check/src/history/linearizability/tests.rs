@@ -24,6 +24,7 @@ fn execute(held: Option<&[u8]>, call: &Call) -> (Option<Answer>, Option<Vec<u8>>
             let whole = [old.unwrap_or_default(), suffix.clone()].concat();
             (Some(Answer::Length(whole.len() as u64)), Some(whole))
         }
+        Call::Transaction(_) => unreachable!("these histories have none"),
         Call::Increment(by) => {
             let number = old.as_ref().map_or(Some(0), |digits| str::from_utf8(digits).ok()?.parse::<i64>().ok());
             match number {
@@ -141,7 +142,7 @@ fn arbitrary_answer(call: &Call, which: u8) -> Answer {
         Call::Get => {
             Answer::Value([None, Some(&b"1"[..]), Some(b"2"), Some(b"12")][usize::from(which % 4)].map(<[u8]>::to_vec))
         }
-        Call::Put(_) | Call::Delete => Answer::Done,
+        Call::Put(_) | Call::Delete | Call::Transaction(_) => Answer::Done,
         Call::CompareAndSet(..) => Answer::Swapped(which.is_multiple_of(2)),
         Call::Append(_) => Answer::Length(u64::from(which % 4)),
         Call::Increment(_) => Answer::Number(i64::from(which % 4)),

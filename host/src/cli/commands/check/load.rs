@@ -8,6 +8,7 @@ use crate::Error;
 use crate::cli::results::history::LoadedHistory;
 use raftbox_check::history::edn;
 use raftbox_check::history::recorder::Recorder;
+use raftbox_check::history::transactions::Isolation;
 use raftbox_event::units::seconds;
 use raftbox_observe::Observed;
 use raftbox_observe::log_line::without_colours;
@@ -41,23 +42,23 @@ pub(crate) fn locate(path: &Path) -> Result<PathBuf, Error> {
     Err(wrong(format!("{}: this folder has none of {names}; name the folder of one test", path.display())))
 }
 
-/// Reads a file in any format, which may be compressed.
-pub(crate) fn read(file: &Path) -> Result<LoadedHistory, Error> {
+/// Reads a file in any format, which may be compressed. `isolation` is the level that the user has given.
+pub(crate) fn read(file: &Path, isolation: Option<Isolation>) -> Result<LoadedHistory, Error> {
     let bytes = compression::unpack(files::read(file, "history")?, compression::UNPACKED_MAX)
         .map_err(|error| wrong(format!("{}: {error}", file.display())))?;
     if bytes.starts_with(MARK.as_bytes()) {
-        return read_run_file(file, &bytes);
+        return read_run_file(file, &bytes, isolation);
     }
 
     let text = files::text(file, &bytes, "history")?;
     // A history can be large, and its parser needs the memory.
     drop(bytes);
     let order = if text.starts_with(files::PRINTED_MARK) { EntryOrder::Lines } else { EntryOrder::Timestamps };
-    parse(file, &without_colours(&text), order)
+    parse(file, &without_colours(&text), order, isolation.unwrap_or_default())
 }
 
 /// Derives the history from the events of a run.
-fn read_run_file(file: &Path, bytes: &[u8]) -> Result<LoadedHistory, Error> {
+fn read_run_file(file: &Path, bytes: &[u8], isolation: Option<Isolation>) -> Result<LoadedHistory, Error> {
     let name = file.display();
     let run = RunFile::read(bytes).map_err(|error| wrong(format!("{name}: {error}")))?;
     if run.head.body != Body::Events {
@@ -65,7 +66,10 @@ fn read_run_file(file: &Path, bytes: &[u8]) -> Result<LoadedHistory, Error> {
         return Err(wrong(format!("{name}: {problem}; save the run without --causes-only and --plan-only")));
     }
     if run.head.header.plan.scenario.has_programs() {
-        return read_printed_history(file, &run);
+        return read_printed_history(file, &run, isolation.unwrap_or(run.head.header.plan.scenario.isolation()));
+    }
+    if isolation.is_some_and(|level| !level.has_real_time()) {
+        return Err(wrong(format!("{name}: the clients of guests have no transactions; remove --isolation")));
     }
 
     let mut recorder = Recorder::default();
@@ -78,7 +82,7 @@ fn read_run_file(file: &Path, bytes: &[u8]) -> Result<LoadedHistory, Error> {
 }
 
 /// Collects the history that the programs of a run have printed.
-fn read_printed_history(file: &Path, run: &RunFile) -> Result<LoadedHistory, Error> {
+fn read_printed_history(file: &Path, run: &RunFile, isolation: Isolation) -> Result<LoadedHistory, Error> {
     let mut checks = run.header().plan.program_checks();
     for (index, (at, event)) in (0..).zip(run.events()) {
         checks.observe(&Observed { index, at, event: &event, note: None });
@@ -93,14 +97,14 @@ fn read_printed_history(file: &Path, run: &RunFile) -> Result<LoadedHistory, Err
         let index = usize::try_from(position).ok().and_then(|line| line.checked_sub(1));
         index.and_then(|index| line_times.get(index)).map(|at| seconds(*at)).unwrap_or_default()
     });
-    Ok(LoadedHistory { describe_time: Some(describe_time), ..parse(file, &text, EntryOrder::Lines)? })
+    Ok(LoadedHistory { describe_time: Some(describe_time), ..parse(file, &text, EntryOrder::Lines, isolation)? })
 }
 
-fn parse(file: &Path, text: &str, order: EntryOrder) -> Result<LoadedHistory, Error> {
+fn parse(file: &Path, text: &str, order: EntryOrder, isolation: Isolation) -> Result<LoadedHistory, Error> {
     let name = file.display();
     let parsed = match order {
-        EntryOrder::Lines => edn::parse(text),
-        EntryOrder::Timestamps => edn::parse_by_time(text),
+        EntryOrder::Lines => edn::parse_for(text, isolation),
+        EntryOrder::Timestamps => edn::parse_by_time(text, isolation),
     };
     let recorded = parsed.map_err(|edn::Mistake { line, what }| {
         wrong(format!("{name}:{line}: {what}; see `raftbox check --help` for the formats"))

@@ -10,6 +10,8 @@ use raftbox_check::history::Operation;
 use raftbox_check::history::contrast::Contrast;
 use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::linearizability::{Counterexample, Verdict, explain, in_one_line};
+use raftbox_check::history::transactions::{Counts, Edge, Explanation, Isolation};
+use raftbox_check::programs::ISOLATION;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -21,8 +23,11 @@ struct Checked {
     ok: bool,
     /// The file.
     history: String,
-    /// Always `linearizability`.
+    /// `linearizability`, or `isolation` for transactions, unless one of their keys is not linearizable.
     property: &'static str,
+    /// For transactions: their isolation level.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    isolation: Option<Isolation>,
     /// `pass`, `violated`, `unobserved` (nothing to check) or `unknown`, as for runs.
     verdict: &'static str,
     /// The numbers of `acknowledged`, `failed` and `unknown` operations.
@@ -34,7 +39,7 @@ struct Checked {
     judged: BTreeMap<&'static str, usize>,
     /// The names of untested `keys` and unread `fields`. The numbers of ignored `values` in answers to writes, of
     /// entries of a `nemesis`, and of other `lines`. The numbers of reads that fail for `absent_keys`, and that return
-    /// `quoted_numbers`.
+    /// `quoted_numbers`. At a weaker isolation level, the number of `mismatches` of a `cas`.
     left_out: Value,
     /// A note on ignored lines or sorted entries, if there are any.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -49,6 +54,21 @@ struct Checked {
     limit: Option<Limit>,
     #[serde(flatten)]
     violation: Option<Violation>,
+    #[serde(flatten)]
+    anomaly: Option<AnomalyJson>,
+}
+
+#[derive(Serialize)]
+struct AnomalyJson {
+    /// If `isolation` is violated: the name of the anomaly, such as `lost update`.
+    anomaly: &'static str,
+    /// If `isolation` is violated: its label, such as `G-single`, or `null`.
+    label: Option<&'static str>,
+    /// If `isolation` is violated: the transactions that take part, by their names in `what` and `cycle`.
+    transactions: BTreeMap<String, OperationJson>,
+    /// If `isolation` is violated: the dependencies, each with `from`, `to`, a `key` or `null`, a sentence `why`, and
+    /// the `kind` `wr`, `ww`, `rw` or `realtime`. It is empty if one read is wrong by itself.
+    cycle: Vec<Value>,
 }
 
 #[derive(Serialize)]
@@ -77,7 +97,7 @@ struct Violation {
 
 #[derive(Serialize)]
 struct OperationJson {
-    /// Its key.
+    /// Its key. It is empty for a transaction of several steps.
     key: String,
     /// Its process.
     process: u64,
@@ -105,23 +125,23 @@ pub(crate) fn object(
 ) -> Value {
     let report = &judgement.checked.report;
     let verdict = match (&report.verdict, &judgement.inconclusive_reason) {
-        (Verdict::Not(_), _) => "violated",
+        _ if judgement.is_violated() => "violated",
         (Verdict::Linearizable, Some(doubt)) if doubt.shows_nothing() => "unobserved",
-        (Verdict::Unknown(_), _) | (_, Some(_)) => "unknown",
         (Verdict::Linearizable, None) => "pass",
+        _ => "unknown",
     };
 
-    let operations = &loaded.recorded.history.operations;
-    let acknowledged = operations.iter().filter(|operation| operation.answered.is_some()).count();
-    let failed = loaded.recorded.failed().len();
-    let unknown = operations.len() - acknowledged;
+    let Counts { acknowledged, failed, unknown } = loaded.counts();
+    let isolation = loaded.recorded.transactions.as_ref().map(|transactions| transactions.isolation);
+    let is_about_isolation = isolation.is_some() && !matches!(report.verdict, Verdict::Not(_));
     let (judged, left_out) = HistoryScope::new(judgement, loaded.recorded.left_out()).fields();
     let first_values = judgement.first_values.iter().map(|(key, value)| (text(key), text(value)));
 
     let mut checked = Checked {
         ok: verdict == "pass",
         history: file.to_string_lossy().into(),
-        property: LINEARIZABILITY,
+        property: if is_about_isolation { ISOLATION } else { LINEARIZABILITY },
+        isolation,
         verdict,
         operations: json!({ "acknowledged": acknowledged, "failed": failed, "unknown": unknown }),
         keys: report.parts,
@@ -132,7 +152,13 @@ pub(crate) fn object(
         why: why.map(str::to_owned),
         limit: None,
         violation: None,
+        anomaly: None,
     };
+
+    if let Some(explanation) = loaded.anomaly(judgement) {
+        checked.violation = Some(violation_of_anomaly(loaded, &explanation));
+        checked.anomaly = Some(anomaly_json(loaded, &explanation));
+    }
 
     match &report.verdict {
         Verdict::Not(counterexample) => checked.violation = Some(violation_json(loaded, counterexample)),
@@ -164,6 +190,32 @@ fn violation_json(loaded: &LoadedHistory, counterexample: &Counterexample) -> Vi
         possible: contrast.possible,
         conflict: counterexample.conflict.iter().map(to_json).collect(),
         written_by: counterexample.seen.iter().map(to_json).collect(),
+    }
+}
+
+fn violation_of_anomaly(loaded: &LoadedHistory, explanation: &Explanation) -> Violation {
+    let mut conflict =
+        Vec::from_iter(explanation.participants.iter().map(|one| operation_json(loaded, &one.operation)));
+    let culprit = conflict.remove(explanation.culprit);
+    Violation { what: explanation.in_one_line(), culprit, possible: Vec::new(), conflict, written_by: Vec::new() }
+}
+
+fn anomaly_json(loaded: &LoadedHistory, explanation: &Explanation) -> AnomalyJson {
+    let Explanation { kind, participants, cycle, .. } = explanation;
+    let edge_json = |edge: &Edge| {
+        json!({
+            "from": participants[edge.from].name, "to": participants[edge.to].name, "kind": edge.kind.name(),
+            "key": edge.key.as_deref().map(text), "why": edge.sentence,
+        })
+    };
+    AnomalyJson {
+        anomaly: kind.name(),
+        label: kind.label(),
+        transactions: participants
+            .iter()
+            .map(|one| (one.name.clone(), operation_json(loaded, &one.operation)))
+            .collect(),
+        cycle: cycle.iter().map(edge_json).collect(),
     }
 }
 

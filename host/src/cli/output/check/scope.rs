@@ -48,11 +48,11 @@ impl<'a> HistoryScope<'a> {
     }
 
     /// Returns the guarantee of a pass.
-    pub(crate) fn guarantee(&self) -> &'static str {
+    pub(crate) fn guarantee(&self, promise: &'static str) -> &'static str {
         if self.judged.contains_key(&Model::Queue) {
             "linearizable if queues are unordered; FIFO order is not checked"
         } else {
-            "linearizable"
+            promise
         }
     }
 
@@ -82,7 +82,7 @@ impl<'a> HistoryScope<'a> {
     }
 
     fn describe_left_out(&self) -> Vec<String> {
-        let LeftOut { lines, nemesis, fields, values, absent_keys, quoted_numbers } = self.left_out;
+        let LeftOut { lines, nemesis, fields, values, absent_keys, quoted_numbers, mismatches } = self.left_out;
         let mut parts = Vec::new();
 
         // If no key is tested, the verdict says so.
@@ -102,6 +102,7 @@ impl<'a> HistoryScope<'a> {
             ));
         }
 
+        parts.extend(format_count(*mismatches, "mismatch of a cas", "mismatches of a cas"));
         parts.extend(format_count(*nemesis, "entry of a nemesis", "entries of a nemesis"));
         parts.extend(format_count(*lines, "line without an operation", "lines without an operation"));
         parts
@@ -110,12 +111,15 @@ impl<'a> HistoryScope<'a> {
     /// Returns the fields `judged` and `left_out` for JSON.
     pub(crate) fn fields(&self) -> (BTreeMap<&'static str, usize>, Value) {
         let judged = self.judged.iter().map(|(model, keys)| (model.name(), *keys)).collect();
-        let LeftOut { lines, nemesis, fields, values, absent_keys, quoted_numbers } = self.left_out;
+        let LeftOut { lines, nemesis, fields, values, absent_keys, quoted_numbers, mismatches } = self.left_out;
         let keys = Vec::from_iter(self.untested.iter().map(|key| String::from_utf8_lossy(key)));
-        let left_out = json!({
+        let mut left_out = json!({
             "keys": keys, "fields": fields, "values": values, "nemesis": nemesis, "lines": lines,
             "absent_keys": absent_keys, "quoted_numbers": quoted_numbers,
         });
+        if *mismatches > 0 {
+            left_out["mismatches"] = json!(mismatches);
+        }
         (judged, left_out)
     }
 }

@@ -13,7 +13,8 @@ use crate::cli::results::history::Totals;
 use crate::environment::Environment;
 use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::linearizability::{Verdict, explain};
-use raftbox_check::history::{edn, shown};
+use raftbox_check::history::shown;
+use raftbox_check::history::transactions::Counts;
 use raftbox_explain::event_lines::printable;
 use std::io::{self, Write};
 use std::path::Path;
@@ -28,21 +29,34 @@ pub(crate) fn print_result(
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     let name = file.display();
-    let size = describe_size(&loaded.recorded, judgement);
+    let size = describe_size(loaded, judgement);
     let scope = HistoryScope::new(judgement, loaded.recorded.left_out());
 
-    if let Verdict::Not(counterexample) = &judgement.checked.report.verdict {
-        writeln!(out, "{BAD}✗{BAD:#} {name}: {BAD}not linearizable{BAD:#} {FAINT}({size}){FAINT:#}")?;
-        for line in explain(&loaded.recorded.history, counterexample, |position| loaded.describe_position(position)) {
+    let name_time = |position| loaded.describe_position(position);
+    let violation = match (loaded.anomaly(judgement), &judgement.checked.report.verdict) {
+        (Some(anomaly), _) => {
+            Some((format!("not {}: {}", loaded.promise(), anomaly.title()), anomaly.lines(&name_time)))
+        }
+        (None, Verdict::Not(found)) => {
+            Some(("not linearizable".into(), explain(&loaded.recorded.history, found, name_time)))
+        }
+        (None, _) => None,
+    };
+
+    if let Some((verdict, lines)) = violation {
+        writeln!(out, "{BAD}✗{BAD:#} {name}: {BAD}{verdict}{BAD:#} {FAINT}({size}){FAINT:#}")?;
+        for line in lines {
             // Wrapping would drop the indentation of the line.
             let indent = line.len() - line.trim_start().len();
             let line = paint::wrap(&printable(line.trim_start()), 4 + indent, environment.width);
             writeln!(out, "  {:indent$}{line}", "")?;
         }
+    } else if let Some(reason) = inconclusive_reason.filter(|_| loaded.recorded.unsupported().is_some()) {
+        writeln!(out, "{DOUBT}?{DOUBT:#} {name}: inconclusive: {}", printable(reason))?;
     } else if let Some(reason) = inconclusive_reason {
         writeln!(out, "{DOUBT}?{DOUBT:#} {name}: inconclusive: {} {FAINT}({size}){FAINT:#}", printable(reason))?;
     } else {
-        writeln!(out, "{GOOD}✓{GOOD:#} {name}: {} {FAINT}({size}){FAINT:#}", scope.guarantee())?;
+        writeln!(out, "{GOOD}✓{GOOD:#} {name}: {} {FAINT}({size}){FAINT:#}", scope.guarantee(loaded.promise()))?;
     }
 
     for line in scope.lines() {
@@ -52,13 +66,13 @@ pub(crate) fn print_result(
 }
 
 /// Returns a text such as `80 operations, 2 without a reply, 5 failed, 3 keys`.
-fn describe_size(recorded: &edn::Recorded, judgement: &Judgement<'_>) -> String {
-    let operations = &recorded.history.operations;
-    let noun = if operations.len() == 1 { "operation" } else { "operations" };
-    let unanswered = operations.iter().filter(|operation| operation.answered.is_none()).count();
-    let mut size = format!("{} {noun}, {unanswered} without a reply", operations.len());
-    if !recorded.failed().is_empty() {
-        size += &format!(", {} failed", recorded.failed().len());
+fn describe_size(loaded: &LoadedHistory, judgement: &Judgement<'_>) -> String {
+    let Counts { acknowledged, failed, unknown } = loaded.counts();
+    let noun = if loaded.recorded.transactions.is_some() { "transaction" } else { "operation" };
+    let count = acknowledged + unknown;
+    let mut size = format!("{count} {noun}{}, {unknown} without a reply", if count == 1 { "" } else { "s" });
+    if failed > 0 {
+        size += &format!(", {failed} failed");
     }
 
     // The checker splits a history into independent parts: one for each key, but one for each element of a set or a
@@ -104,15 +118,20 @@ pub(crate) fn print_note_on_knossos(environment: &Environment, out: &mut dyn Wri
 
 /// Prints the last lines of the command.
 pub(crate) fn print_totals(totals: &Totals, args: &Args, out: &mut dyn Write) -> io::Result<()> {
-    let Totals { linearizable, not_linearizable, inconclusive, cpu_time, memory } = totals;
+    let Totals { passed, violated, promise, inconclusive, cpu_time, memory } = totals;
     if args.histories.len() > 1 {
         let millis = cpu_time.as_millis();
         writeln!(out, "{FAINT}speed       {FAINT:#}{millis} ms CPU time, at most {memory} of memory")?;
-        writeln!(out, "{linearizable} linearizable, {not_linearizable} not linearizable, {inconclusive} inconclusive")?;
+        match promise {
+            Some(promise) => {
+                writeln!(out, "{passed} {promise}, {violated} not {promise}, {inconclusive} inconclusive")?
+            }
+            None => writeln!(out, "{passed} passed, {violated} violated, {inconclusive} inconclusive")?,
+        }
     }
 
     // The explanation of a failure can fill the screen, so the verdict and the next command follow it.
-    if *not_linearizable > 0 {
+    if *violated > 0 {
         if let [path] = &args.histories[..] {
             writeln!(out, "{BAD}FAIL{BAD:#}\t{}", printable(&path.to_string_lossy()))?;
         }

@@ -41,16 +41,17 @@ pub(crate) fn pace_lines(tested: Tested) -> usize {
 ///
 /// The whole message of a wrong answer lists up to 17 operations. The account has the main ones, with their servers.
 pub(crate) fn message_above_account(failure: &Failure) -> String {
-    match &failure.breach {
-        Some(breach) if matches!(breach.kind, BreachKind::WrongAnswer { .. }) => {
-            // The account has its own row for the caveat that a crash may have lost file names.
-            let caveats = breach.caveats.iter().filter(|caveat| **caveat != Caveat::PosixNames);
-            let mut what = String::from("no order of the operations explains this answer");
-            what.extend(caveats.map(Caveat::to_string));
-            Failure { what, ..failure.clone() }.to_string()
-        }
-        _ => message(failure),
-    }
+    let Some(breach) = &failure.breach else { return message(failure) };
+    let mut what = match &breach.kind {
+        BreachKind::WrongAnswer { .. } => String::from("no order of the operations explains this answer"),
+        BreachKind::Anomaly { name } => name.clone(),
+        _ => return message(failure),
+    };
+
+    // The account has its own row for the caveat that a crash may have lost file names.
+    let caveats = breach.caveats.iter().filter(|caveat| **caveat != Caveat::PosixNames);
+    what.extend(caveats.map(Caveat::to_string));
+    Failure { what, ..failure.clone() }.to_string()
 }
 
 /// Returns the message of a failure for a heading.
