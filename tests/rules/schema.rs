@@ -6,6 +6,7 @@
 use crate::docs::read;
 use crate::keys::{fault_fields, keys, scenario_tables, source, words};
 use crate::source::{Member, members};
+use raftbox_check::history::transactions::Isolation;
 use raftbox_mutants::here as root;
 use raftbox_scenario::PROFILES;
 use serde_json::{Map, Value, json};
@@ -66,6 +67,7 @@ fn schema_of(type_name: &str) -> Value {
         "u8" | "u32" | "u64" => json!({ "type": "integer", "minimum": 0 }),
         "i32" | "i64" => json!({ "type": "integer" }),
         "String" | "PathBuf" => json!({ "type": "string" }),
+        "Isolation" => json!({ "enum": Isolation::ALL.map(Isolation::name) }),
         "Self" => reference("Program"),
         "Faults" | "Step" => reference(type_name),
         _ if TABLES.iter().any(|(name, _)| *name == type_name) => reference(type_name),

@@ -81,7 +81,7 @@ pub use {
 
 use crate::evidence::Evidence;
 use chain::{Chain, quote_output};
-use raftbox_check::programs::{ELECTION_SAFETY, LIVENESS, MEMBER_CATCHES_UP, MEMBERS_AGREE};
+use raftbox_check::programs::{ELECTION_SAFETY, ISOLATION, LIVENESS, MEMBER_CATCHES_UP, MEMBERS_AGREE};
 use raftbox_check::{Breach, BreachKind, Caveat, claim, is_about_answers};
 use raftbox_event::{Endpoint, NodeId, is_server, printable};
 
@@ -151,6 +151,7 @@ impl FailureAccount {
             suspect,
             has_programs: evidence.has_programs,
             duty: evidence.missed_duty.map(NamedDuty::from),
+            anomaly: evidence.anomaly.as_ref().filter(|_| property == ISOLATION).map(Into::into),
             ..Self::of_lines(breach.clone(), claim(property), lines, None)
         }
     }

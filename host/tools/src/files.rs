@@ -106,7 +106,11 @@ pub fn text(file: &Path, bytes: &[u8], what: &str) -> Result<String, Error> {
 }
 
 fn decode(bytes: &[u8]) -> Result<String, String> {
-    let (text, encoding, is_malformed) = encoding_rs::UTF_8.decode(bytes);
+    // `--release` does not optimise encoding_rs, and a history can be large.
+    let (text, encoding, is_malformed) = match str::from_utf8(bytes) {
+        Ok(text) => (text.strip_prefix('\u{feff}').unwrap_or(text).into(), encoding_rs::UTF_8, false),
+        Err(_) => encoding_rs::UTF_8.decode(bytes),
+    };
 
     // No text begins like this, although these bytes can be valid UTF-8.
     if matches!(text.as_bytes(), [0, 1..=255, ..] | [1..=255, 0, ..]) {

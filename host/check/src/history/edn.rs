@@ -56,13 +56,30 @@ impl Recorded {
         Self { history, is_ours: true, ..Self::default() }
     }
 
-    fn set_transactions(&mut self, transactions: Transactions) {
+    fn read_transactions(
+        &mut self,
+        entries: Vec<entry::Entry<'_>>,
+        pairs: &[pairing::Pair],
+        isolation: Isolation,
+    ) -> Result<(), Mistake> {
+        let transactions = match reader::read(&entries, pairs, isolation) {
+            Ok(transactions) => transactions,
+            Err(Unreadable::Invalid(mistake)) => return Err(mistake),
+            Err(Unreadable::Unsupported(mistake)) => {
+                self.unsupported = Some(mistake);
+                return Ok(());
+            }
+        };
+
+        // A history can be large, and its projection needs the memory.
+        drop(entries);
         if transactions.isolation.has_real_time() {
             (self.history, self.failed) = transactions.project();
         } else {
             self.left_out.mismatches = transactions.mismatch_count();
         }
         self.transactions = Some(transactions);
+        Ok(())
     }
 
     /// Returns the parts of the file that are no part of the history.
@@ -292,15 +309,7 @@ fn build(
         entry.fail_means_mismatch |= entry.mismatch.is_some_and(|mismatch| mismatch <= trust.mismatch);
     }
     if has_transactions {
-        match reader::read(&entries, &pairs, isolation) {
-            Ok(transactions) => {
-                // A history can be large, and its projection needs the memory.
-                drop(entries);
-                recorded.set_transactions(transactions);
-            }
-            Err(Unreadable::Unsupported(mistake)) => recorded.unsupported = Some(mistake),
-            Err(Unreadable::Invalid(mistake)) => return Err(mistake),
-        }
+        recorded.read_transactions(entries, &pairs, isolation)?;
         return Ok(recorded);
     }
 

@@ -274,6 +274,9 @@ impl Time {
     /// Parses a number from 0, or a time of UTC such as `2026-01-01T10:00:00.25Z`.
     pub(super) fn parse(form: &Form<'_>) -> Option<Self> {
         let decimal = match form {
+            Form::Number(number) if let Ok(whole) = number.parse::<u64>() => {
+                return Some(Self { whole: whole.into(), fraction: 0 });
+            }
             Form::Number(number) => number.to_string(),
             Form::Text(text) if text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') => text.to_string(),
             // Without its separators, a date is a number with the right order: 20260101100000.25.

@@ -72,7 +72,11 @@ fn is_blank(letter: char) -> bool {
 
 /// Whether a comment begins here. Text from a README may include code fences.
 fn is_comment(rest: &str, syntax: Syntax) -> bool {
-    (rest.starts_with(';') && syntax == Syntax::Edn) || rest.starts_with("//") || rest.starts_with("```")
+    match rest.as_bytes() {
+        [b';', ..] => syntax == Syntax::Edn,
+        [b'/', b'/', ..] | [b'`', b'`', b'`', ..] => true,
+        _ => false,
+    }
 }
 
 /// Finds a character that a program or a keyboard has put in place of a plain one. Also returns its name, and the
@@ -135,12 +139,27 @@ impl<'a> Reader<'a> {
 
     /// Skips blanks and comments, and returns the next character with its line.
     pub(super) fn peek(&mut self) -> Option<(char, u64)> {
+        let next = self.skip_blanks()?;
+        Some((next, self.line_of(self.offset)))
+    }
+
+    /// Skips blanks and comments, and returns the next character.
+    fn skip_blanks(&mut self) -> Option<char> {
+        // Nearly all of a history is ASCII, which needs no decoding.
+        loop {
+            match *self.text.as_bytes().get(self.offset)? {
+                b' ' | b',' | b'\n' => self.offset += 1,
+                b';' | b'/' | b'`' => break,
+                byte if byte.is_ascii_graphic() => return Some(byte.into()),
+                _ => break,
+            }
+        }
         loop {
             let rest = self.rest();
             self.offset += rest.find(|letter| !is_blank(letter)).unwrap_or(rest.len());
             let next = self.rest().chars().next()?;
             if !is_comment(self.rest(), self.syntax) {
-                return Some((next, self.line_of(self.offset)));
+                return Some(next);
             }
             let rest = self.rest();
             self.offset += rest.find(['\n', '\r']).unwrap_or(rest.len());
@@ -149,7 +168,7 @@ impl<'a> Reader<'a> {
 
     /// Takes the next character if it is this one.
     pub(super) fn take(&mut self, wanted: char) -> bool {
-        let found = self.peek().is_some_and(|(next, _)| next == wanted);
+        let found = self.skip_blanks() == Some(wanted);
         self.offset += if found { wanted.len_utf8() } else { 0 };
         found
     }
@@ -161,12 +180,12 @@ impl<'a> Reader<'a> {
 
     fn read_form(&mut self, depth: u32) -> Result<Option<Form<'a>>, Mistake> {
         loop {
-            let Some((first, _)) = self.peek() else { return Ok(None) };
+            let Some(first) = self.skip_blanks() else { return Ok(None) };
             let start = self.offset;
             if depth > DEPTH_MAX {
                 return self.mistake(start, format!("values are nested more than {DEPTH_MAX} levels deep here"));
             }
-            if [']', ')', '}'].contains(&first) {
+            if matches!(first, ']' | ')' | '}') {
                 return Ok(None);
             }
             self.offset += first.len_utf8();
@@ -268,7 +287,8 @@ impl<'a> Reader<'a> {
                 || is_blank(letter)
                 || (is_json && letter == ':')
         };
-        let token = &rest[..rest.find(ends).unwrap_or(rest.len())];
+        let plain = rest.bytes().take_while(u8::is_ascii_alphanumeric).count();
+        let token = &rest[..rest[plain..].find(ends).map_or(rest.len(), |length| plain + length)];
         self.offset += token.len();
         token
     }
@@ -379,8 +399,11 @@ fn normalize_number(word: &str) -> Option<Cow<'_, str>> {
         b'+' => ("", &word[1..]),
         _ => ("", word),
     };
+    if !digits.as_bytes().first()?.is_ascii_digit() {
+        return None;
+    }
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    if is_number(digits) && !digits.starts_with('0') && digits.len() <= DIGITS_PLAIN {
+    if word == "0" || (is_number(digits) && !digits.starts_with('0') && digits.len() <= DIGITS_PLAIN) {
         return Some(if sign.is_empty() { digits.into() } else { word.into() });
     }
 

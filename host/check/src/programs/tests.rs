@@ -53,6 +53,53 @@ fn a_printed_history_is_judged_and_other_lines_are_not() {
     assert!(matches!(history(&[&read(1)]), Some((HISTORY, Verdict::Unknown { .. }))));
 }
 
+/// Returns the two entries of a transaction that has succeeded.
+fn transaction(process: u32, steps: &str) -> [String; 2] {
+    ["invoke", "ok"]
+        .map(|kind| format!(r#"{{"process": {process}, "type": "{kind}", "f": "txn", "value": [{steps}]}}"#))
+}
+
+/// Returns the rulings on a history in which the keys 1 and 2 get the values 1 and 2, and then `last` runs. If it
+/// `overlaps`, it runs during the second write.
+fn rulings_after_two_writes(last: &str, overlaps: bool, isolation: Isolation) -> Vec<Ruling> {
+    let writes = [1, 2].map(|value| transaction(0, &format!(r#"["w", 1, {value}], ["w", 2, {value}]"#)));
+    let mut lines = [writes.concat(), transaction(1, last).into()].concat();
+    if overlaps {
+        lines.swap(3, 4);
+    }
+    let programs = judged(&Vec::from_iter(lines.iter().map(String::as_str)), 0).with_isolation(isolation);
+    programs.rulings(programs.judge_history().as_ref()).split_off(1)
+}
+
+#[test]
+fn printed_transactions_are_judged_at_their_level() {
+    let held = |rulings: Vec<Ruling>| {
+        Vec::from_iter(rulings.iter().map(|one| (one.property, one.is_judged() && !one.is_violated())))
+    };
+    let strict = |last, overlaps| rulings_after_two_writes(last, overlaps, Isolation::StrictSerializable);
+    let (old, half) = (r#"["r", 1, 1], ["r", 2, 1]"#, r#"["r", 1, 2], ["r", 2, 1]"#);
+    assert_eq!(held(strict(old, true)), [(crate::LINEARIZABILITY, true), (ISOLATION, true)]);
+    assert_eq!(held(strict(old, false)), [(crate::LINEARIZABILITY, false)], "one key explains a stale read");
+    assert_eq!(held(rulings_after_two_writes(old, false, Isolation::Serializable)), [(ISOLATION, true)]);
+
+    for overlaps in [false, true] {
+        let [ruling] = &strict(half, overlaps)[..] else { panic!("one anomaly is one violation") };
+        let breach = ruling.breach().unwrap();
+        assert_eq!((ruling.property, breach.moment().event), (ISOLATION, 6));
+        assert_eq!(breach.kind, BreachKind::Anomaly { name: "read skew".into() });
+    }
+}
+
+#[test]
+fn an_unsupported_history_has_no_result() {
+    let [ruling] = &rulings_after_two_writes(r#"["scan", 1, 2]"#, false, Isolation::default())[..] else { panic!() };
+    assert!(
+        ruling.property == HISTORY && ruling.inconclusive().unwrap().contains("5.000 s: unknown step"),
+        "{ruling:?}"
+    );
+    assert!(matches!(history(&[&WRITE.replace("write", "frob")]), Some((HISTORY, Verdict::Unknown { .. }))));
+}
+
 #[test]
 fn a_violation_counts_only_if_it_remains_without_assumed_statuses() {
     let write = |value: u32, result: &str| {

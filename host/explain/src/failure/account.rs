@@ -9,6 +9,7 @@
 //!
 //! The comments on the fields of [`FailureAccount`] are also the manual's reference of its JSON.
 
+use super::transactions::NamedAnomaly;
 use crate::account_line::{LABEL_MAX, Lane, Line};
 use crate::story::seconds;
 use raftbox_check::duties::MissedDuty;
@@ -47,6 +48,10 @@ pub struct FailureAccount {
     /// `event` that called for it, the facts as `text`, the `rule`, and the `lesson` about it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub duty: Option<NamedDuty>,
+    /// For `isolation`: the `name` and the `label` of the anomaly, the events of the `requests` of its transactions,
+    /// and its `cycle`, as in the JSON of `raftbox check`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) anomaly: Option<NamedAnomaly>,
     /// The violation without its circumstances. It is for the picture, and can change in any release.
     pub(super) headline: String,
     /// The harm, if it comes after these events. It is for the picture, and can change in any release.

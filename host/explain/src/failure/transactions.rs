@@ -5,7 +5,47 @@
 
 use super::answers::{WrongAnswer, add_lost_write, add_server_state};
 use super::chain::Chain;
+use raftbox_check::history::transactions::{Edge, Explanation};
 use raftbox_event::EventNumber;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// An anomaly in the JSON of an account.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct NamedAnomaly {
+    name: String,
+    label: Option<String>,
+    /// The event of the request of each transaction, by its name.
+    requests: BTreeMap<String, u64>,
+    cycle: Vec<NamedEdge>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct NamedEdge {
+    from: String,
+    to: String,
+    kind: String,
+    key: Option<String>,
+    why: String,
+}
+
+impl From<&Explanation> for NamedAnomaly {
+    fn from(Explanation { kind, participants, cycle, .. }: &Explanation) -> Self {
+        let named_edge = |edge: &Edge| NamedEdge {
+            from: participants[edge.from].name.clone(),
+            to: participants[edge.to].name.clone(),
+            kind: edge.kind.name().into(),
+            key: edge.key.as_ref().map(|key| String::from_utf8_lossy(key).into()),
+            why: edge.sentence.clone(),
+        };
+        Self {
+            name: kind.name().into(),
+            label: kind.label().map(String::from),
+            requests: participants.iter().map(|one| (one.name.clone(), one.operation.asked)).collect(),
+            cycle: cycle.iter().map(named_edge).collect(),
+        }
+    }
+}
 
 /// Adds the lines for the anomaly in the history. Returns `None`, and adds nothing, if there is none.
 pub(super) fn explain(chain: &mut Chain<'_>) -> Option<WrongAnswer> {

@@ -13,6 +13,15 @@ use super::{Outcome, TransactionId, Transactions, ValueId};
 use crate::history::{Operation, call_with_key, shown, value_or_nothing};
 use raftbox_event::sorted::SharedSort as _;
 
+/// The most transactions, and the most dependencies, that a text lists.
+const LISTED_MAX: usize = 12;
+
+/// Returns the first of some lines, and then the number of the others.
+fn abridged(lines: impl ExactSizeIterator<Item = String>, plural: &str) -> Vec<String> {
+    let more = (lines.len() > LISTED_MAX).then(|| format!("and {} more {plural}", lines.len() - LISTED_MAX));
+    lines.take(LISTED_MAX).chain(more).collect()
+}
+
 /// An anomaly, ready to be shown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Explanation {
@@ -70,13 +79,14 @@ impl Explanation {
         let name = |index: usize| &self.participants[index].name;
         let edges =
             self.cycle.iter().map(|edge| format!("{} before {}: {}", name(edge.from), name(edge.to), edge.sentence));
-        self.wrong_read.iter().cloned().chain(edges).collect()
+        self.wrong_read.iter().cloned().chain(abridged(edges, "dependencies")).collect()
     }
 
     /// Returns the whole explanation below its title. `name_time` names a time of the history, such as "line 7".
     #[must_use]
     pub fn lines(&self, name_time: &dyn Fn(u64) -> String) -> Vec<String> {
-        let mut lines = Vec::from_iter(self.participants.iter().map(|participant| participant.line(name_time)));
+        let mut lines =
+            abridged(self.participants.iter().map(|participant| participant.line(name_time)), "transactions");
         if self.cycle.is_empty() {
             lines.extend(self.sentences());
         } else {

@@ -1,7 +1,8 @@
 //! Compares the check with a search of all orders, on small random histories.
 //!
-//! The histories come from a store that sometimes reads an old state, or applies only a part of a transaction. The check
-//! must never accuse a history that the search accepts. With `--nocapture`, the tests print how many others it misses.
+//! The histories come from a store that sometimes reads an old state, or applies only a part of a transaction. The
+//! check must never accuse a history that the search accepts. With `--nocapture`, the tests print how many others it
+//! misses.
 
 use super::Isolation;
 use crate::history::edn;

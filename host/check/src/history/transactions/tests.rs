@@ -231,6 +231,8 @@ fn an_unsupported_history_has_no_result() {
 fn the_shortest_cycle_is_explained_and_drawn() {
     let long_cycle = "ra=nil wb=1 | rb=nil wc=1 | rc=nil wa=1";
     assert_eq!(explanation(long_cycle).cycle.len(), 3);
+    let ring = Vec::from_iter((0..20).map(|key| format!("rk{key}=nil wk{}=1", (key + 1) % 20))).join("|");
+    assert_eq!(explanation(&ring).sentences().last().unwrap(), "and 8 more dependencies");
 
     let found = explanation(&format!("{long_cycle}; rx=nil wy=\"<b>\" | ry=nil wx=1"));
     let name_time = |time| format!("line {time}");
