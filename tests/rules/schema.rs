@@ -33,8 +33,9 @@ const TABLES: [(&str, &str); 13] = [
 ];
 
 /// The file of each enum whose values are keywords.
-const KEYWORDS: [(&str, &str); 4] = [
+const KEYWORDS: [(&str, &str); 5] = [
     ("NameRule", "disk"),
+    ("Period", "long_fault"),
     ("Protocol", "program/client"),
     ("Replacement", "program/operator"),
     ("Workload", "program/client"),

@@ -16,6 +16,7 @@ mod mappings;
 mod members;
 mod modules;
 mod moves;
+mod plain_raft;
 mod private;
 mod replicas;
 mod resources;

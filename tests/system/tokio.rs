@@ -189,6 +189,33 @@ fn a_changed_copy_is_older_than_its_build_so_that_cargo_builds_it_once() {
 }
 
 #[test]
+fn a_lookup_fails_waits_and_times_out_as_on_linux() {
+    let steps = "step = [
+        { at = '1500ms', do = 'fail-lookup', node = 'S2' },
+        { at = '2500ms', do = 'fail-lookup', node = 'S2', how = 'timeout' },
+        { at = '15s', do = 'heal-lookup', node = 'S2' },
+    ]";
+    let file = format!("{TEMPORARY}/lookups.toml");
+    let program = format!("program = {{ rust = {PACKAGE:?}, args = ['--look-up'] }}");
+    fs::write(&file, format!("nodes = 2\nfor = '15500ms'\n{program}\n{steps}")).unwrap();
+    let (said, code) = raftbox(&["run", &file, "--events"]);
+    assert_eq!(code, 0, "{said}");
+
+    // Returns the results that a server has printed, each with its second.
+    let results_of = |server: &str| {
+        let lines = said.lines().filter(|line| line.contains(server) && line.contains("prints"));
+        Vec::from_iter(lines.filter_map(|line| {
+            let texts = ["10.0.0.2:6379", "not known", "Temporary failure"];
+            let second = line.split_whitespace().nth(1)?.split_once('.')?.0.parse::<u32>().ok()?;
+            Some((second, texts.into_iter().find(|text| line.contains(text))?))
+        }))
+    };
+    let found = "10.0.0.2:6379";
+    assert_eq!(results_of(" S1 "), [(1, found), (2, "not known"), (13, "Temporary failure"), (15, found)], "{said}");
+    assert_eq!(results_of(" S2 "), Vec::from_iter((1..=15).map(|second| (second, found))), "its own name resolves");
+}
+
+#[test]
 fn the_built_in_client_judges_a_server() {
     let original = fs::read_to_string(Path::new(PACKAGE).join("cluster.toml")).unwrap();
     let [file, saved] = ["store.toml", "store.run"].map(|name| format!("{TEMPORARY}/{name}"));

@@ -34,6 +34,8 @@ pub enum ExcuseReason {
     Assertion(DiskTrouble),
     /// A server stopped applying entries because of its disk.
     Lag(DiskTrouble),
+    /// A server ended on purpose after a fault had let its lookup of a name fail.
+    Lookup,
     /// A server with the key `restart` exited before it had joined its cluster.
     Start,
     /// A server with the key `restart` exited during a fault, or within one election after it.
@@ -79,6 +81,7 @@ impl fmt::Display for ExcuseReason {
             Self::Exit(trouble) => write!(f, "exit {trouble}"),
             Self::Assertion(trouble) => write!(f, "false assertion {trouble}"),
             Self::Lag(trouble) => write!(f, "lag {trouble}"),
+            Self::Lookup => f.write_str("exit after a failed lookup"),
             Self::Start => f.write_str("exit while the cluster starts"),
             Self::Fault => f.write_str("exit during or just after a fault"),
             Self::Listed => f.write_str("exit that `exits` lists"),

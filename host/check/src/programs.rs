@@ -54,6 +54,7 @@ mod leaders;
 mod left_out;
 mod lines;
 mod liveness;
+mod lookups;
 mod machine_limits;
 mod majority;
 mod members;

@@ -45,6 +45,10 @@ pub enum Concern {
     Burst = 13,
     /// The time by which the requests of the built-in client precede a fault.
     Rush = 14,
+    /// The duration of the one long fault of a run.
+    LongFault = 15,
+    /// The times by which the writes at cut-off servers precede a heal.
+    HealWrite = 16,
 }
 
 /// One step of a strong 64-bit mixer (SplitMix64's finaliser).

@@ -10,7 +10,7 @@
 //! Each is stored as a [cause](Cause::Operate) of the run, about one machine. So a replay, the checkers and the
 //! web page know the members without running an operator.
 
-use crate::{Cause, Endpoint, Event, FileCall, Lever, NodeId, Order};
+use crate::{Cause, Endpoint, Event, FileCall, Lever, NodeId, Order, Resolution};
 
 /// The membership of a server in its cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -168,6 +168,8 @@ pub enum Operation {
     /// A fault is about to happen, or a server has won an election. So the built-in client on this machine ends its
     /// pauses, and sends a few operations at its full speed.
     Rushes,
+    /// Other servers get this result for the server's name from now on.
+    Resolves(Resolution),
 }
 
 /// The tag of `Operation::Orders`. Its binary form ends with the bytes of an `Order` instead of a text.
@@ -244,6 +246,7 @@ impl Operation {
             Self::FailsCall(call, nth) => [20, call as u8, nth, 0],
             Self::TakesCensus => [21, 0, 0, 0],
             Self::Rushes => [22, 0, 0, 0],
+            Self::Resolves(resolution) => [23, resolution as u8, 0, 0],
         };
         [&head, self.text().as_bytes()].concat()
     }
@@ -284,6 +287,7 @@ impl Operation {
             20 => Self::FailsCall(*FileCall::ALL.get(usize::from(first))?, second),
             21 => Self::TakesCensus,
             22 => Self::Rushes,
+            23 => Self::Resolves(*Resolution::ALL.get(usize::from(first))?),
             _ => return None,
         })
     }
@@ -327,6 +331,7 @@ impl Operation {
             Self::FailsCall(call, nth) => ("", format!("'s {} number {nth} from now on will fail", call.word())),
             Self::TakesCensus => ("raftbox counts the resources of ", String::new()),
             Self::Rushes => ("raftbox asks ", " to send its next operations at once".into()),
+            Self::Resolves(resolution) => ("lookups of ", format!("'s name {}", resolution.words())),
         };
         format!("{before}{name}{after}")
     }
@@ -359,6 +364,7 @@ mod tests {
             Operation::FaultsBegin,
             Operation::TakesCensus,
             Operation::Rushes,
+            Operation::Resolves(Resolution::Timeout),
             Operation::Pulls(Lever::Transfer(2), "node-2".into()),
             Operation::Pulls(Lever::Stall(Work::Saving), "".into()),
             Operation::Orders(Order { id: 4, server: 2, key: 1, access: Access::Cas(u64::MAX, 7), insists: true }),

@@ -45,8 +45,8 @@ use super::phrases::{
 use raftbox_abi::note::Body;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_event::{
-    Cause, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FileName, Lever, MessageName, Micros, NodeId,
-    Survivor, SyncedBytes, one_line,
+    Cause, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FailedLookup, FileName, Lever, MessageName,
+    Micros, NodeId, Survivor, SyncedBytes, one_line,
 };
 use raftbox_observe::Observed;
 use raftbox_observe::log_line::without_colours;
@@ -294,9 +294,10 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
                 None => format!("sync {sync}"),
             },
 
-            // These five effects of programs are stored as notes, so they must come before the arm for other notes.
+            // These effects of programs are stored as notes, so they must come before the arm for other notes.
             _ if let Some(bytes) = SyncedBytes::of(effect) => format!("it {}", bytes.words()),
             _ if let Some(note) = DiskEncounter::of(effect) => format!("it {}", note.words()),
+            _ if let Some(lookup) = FailedLookup::of(effect) => format!("it {}", lookup.words()),
             _ if let Some((_, lever)) = Lever::performed_in(effect) => format!("it {}", lever.describe_result()),
             _ if let Some((node, name)) = FileName::of(effect) => {
                 if let FileName::Found { file, path, .. } | FileName::Given { file, path, .. } = name {

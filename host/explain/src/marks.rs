@@ -53,6 +53,7 @@ pub(super) fn is_action_of_raftbox(event: &Event<'_>) -> bool {
             | Operation::FailsCall(..)
             | Operation::TakesCensus
             | Operation::Rushes
+            | Operation::Resolves(_)
     )
 }
 

@@ -27,6 +27,7 @@
 //! | `programs` | starts, ends, output and connections of programs |
 //! | `members` | the operator of programs, their members and their versions |
 //! | `levers` | the actions of their Raft libraries, requests at chosen servers, and moves |
+//! | `lookups` | lookups of names that fail |
 //! | `outline` | the few sentences that a short story keeps |
 //! | `violations` | violated properties |
 
@@ -38,6 +39,7 @@ mod late_packets;
 mod levers;
 mod links;
 mod log_lines;
+mod lookups;
 mod members;
 mod outline;
 mod programs;
@@ -55,6 +57,7 @@ pub use elections::dropped;
 use faults::Faults;
 use late_packets::LatePackets;
 use log_lines::LogLines;
+use lookups::Lookups;
 use members::Members;
 pub use outline::FAULT;
 use programs::Programs;
@@ -85,6 +88,7 @@ pub struct StoryWriter {
     late_packets: LatePackets,
     clients: Clients,
     log_lines: LogLines,
+    lookups: Lookups,
     programs: Programs,
     members: Members,
     story: Story,
@@ -109,6 +113,7 @@ impl StoryWriter {
             late_packets: LatePackets::new(scenario),
             clients: Clients::new(scenario),
             log_lines: LogLines::default(),
+            lookups: Lookups::default(),
             programs: Programs::new(scenario),
             members: Members::new(scenario),
             story: Story::default(),
@@ -175,6 +180,7 @@ impl StoryWriter {
         self.log_lines.observe(observed.event, &mut self.story);
         self.programs.observe(observed.event, &mut self.story);
         levers::observe(observed.event, &mut self.story);
+        self.lookups.observe(observed.event, &mut self.story);
 
         self.elections.observe(observed, &self.incidents, &self.nodes, &mut self.story);
         if let Some(decision) = Decision::find(observed, &self.detector) {

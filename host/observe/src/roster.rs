@@ -14,7 +14,9 @@
 //! Without any operation, each machine has a voter with the number of the machine.
 
 use crate::members::NodeSet;
-use raftbox_event::{Change, Endpoint, Micros, NodeId, Operation, SERVERS_MAX, Standing, names, node_index};
+use raftbox_event::{
+    Change, Endpoint, Micros, NodeId, Operation, Resolution, SERVERS_MAX, Standing, names, node_index,
+};
 
 /// A replacement with a new name gets the old server's number plus this: machine 2 has the servers 2, 12, 22 and so on.
 pub const NUMBER_STEP: u8 = 10;
@@ -41,6 +43,8 @@ pub struct Server {
     pub is_off: bool,
     /// The number of servers that the operator has put on the machine.
     pub installs: u32,
+    /// The result that other servers get for its name.
+    pub resolution: Resolution,
 }
 
 impl Server {
@@ -55,6 +59,7 @@ impl Server {
             program: None,
             is_off: false,
             installs: 0,
+            resolution: Resolution::Works,
         }
     }
 
@@ -147,6 +152,12 @@ impl Roster {
         machines.filter(|node| condition(self.server(node)))
     }
 
+    /// Whether a fault hits the lookups of some server's name.
+    #[must_use]
+    pub fn has_failing_lookups(&self) -> bool {
+        self.servers.iter().any(|server| server.resolution != Resolution::Works)
+    }
+
     /// Processes an operation on a machine.
     pub fn apply(&mut self, at: Micros, node: NodeId, operation: &Operation) {
         match *operation {
@@ -186,10 +197,12 @@ impl Roster {
                     program,
                     is_off: server.is_off,
                     installs: server.installs + 1,
+                    resolution: server.resolution,
                 };
             }
             Operation::ChangesAddress => server.moves = server.moves.wrapping_add(1),
             Operation::Upgrades(program) => server.program = Some(program),
+            Operation::Resolves(resolution) => server.resolution = resolution,
             _ => {}
         }
     }

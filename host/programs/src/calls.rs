@@ -21,6 +21,7 @@
 //! | `waiting` | waiting for clocks, files and connections |
 //! | `poller` | the same for Go, with many connections |
 //! | `sockets`, `socket_calls` | TCP, UDP and Unix sockets: in single steps, and as the system calls of Linux |
+//! | `names` | faults of the lookups of host names |
 //! | `children` | programs that a test starts |
 //! | `monitor` | reports to a monitor |
 //! | `taps` | the facts of Raft nodes |
@@ -39,6 +40,7 @@ mod linux;
 mod locks;
 pub(crate) mod loops;
 pub(crate) mod monitor;
+mod names;
 mod paths;
 mod points;
 mod poller;
@@ -124,6 +126,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     probes::define(linker)?;
     sockets::define(linker)?;
     socket_calls::define(linker)?;
+    names::define(linker)?;
     define_for_go(linker)
 }
 

@@ -127,6 +127,12 @@ impl Condition {
         Self::new(Quantity::Lines(Endpoint::Node(node)), Relation::DoesRare, Value::Number(0))
     }
 
+    /// Returns the condition that no node is known to have led.
+    #[must_use]
+    pub fn of_no_election() -> Self {
+        Self::new(Quantity::Elections, Relation::Equal, Value::Number(0))
+    }
+
     /// Returns its quantities. S1 stands in for the aliases `leader`, `follower` and `crashed`.
     pub fn quantities(&self) -> impl Iterator<Item = Quantity> {
         let other = match &self.value {

@@ -30,6 +30,7 @@
 
 use super::Pace;
 use super::condition::Condition;
+use super::long_fault::{self, Period};
 use super::mistake::{Checked, describe_unknown, wrong_key};
 use super::moves::{MOVES, Move};
 use raftbox_event::sorted::SharedSort as _;
@@ -131,6 +132,11 @@ macro_rules! faults {
             /// mostly 2 and sometimes 16.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub client_rush: Vec<u32>,
+            /// Whether the built-in client writes to each server that is cut off from a majority, twice in the 200 ms
+            /// before links heal. The client must use registers. With `swarm`, at most five seeds in eleven do so.
+            /// Default: `false`, or under `chaos`, `true`.
+            #[serde(skip_serializing_if = "Not::not")]
+            pub write_before_heal: bool,
             /// Whether the run is a *walk*: random large steps, which follow the steps of the file. Only guests can
             /// walk. A walk can have no kind of random fault except `sites`.
             #[serde(skip_serializing_if = "Not::not")]
@@ -319,6 +325,13 @@ faults! {
     read_fails: Recurring = ReadFails(38) [ProgramsOnly, Machine],
     /// For programs: One `open` fails with "too many open files". Otherwise this fault is like `read_fails`.
     open_fails: Recurring = OpenFails(39) [ProgramsOnly, Machine],
+    /// For programs: Once in a run, one server stalls, is cut off, pauses or crashes for a long time. That is mostly
+    /// the leader, if raftbox sees one. With `swarm`, one seed in eleven has this fault, and no other kind.
+    long: LongFault = Long(40) [ProgramsOnly, Machine, Mixed],
+    /// For programs: Other servers cannot look up the name of one server. They get "no such host", or no answer. One
+    /// server is killed and restarted too, so that some must connect again. With `swarm`, at most three seeds in eleven
+    /// have this fault. Half of the long crashes and partitions include it.
+    lookup_fails: Recurring = LookupFails(41) [ProgramsOnly, Machine, Mixed],
 }
 
 impl FaultKind {
@@ -465,6 +478,25 @@ kinds! {
         /// cluster has an operator. Default: `false`.
         #[serde(default, skip_serializing_if = "Not::not")]
         vary: bool,
+    }
+    /// One long fault. Its `every` is the mean time until it begins.
+    LongFault {
+        /// The duration.
+        lasts: Spans,
+        /// The kinds of which `long` takes one. Default: `["stall", "partition", "pause", "crash"]`.
+        #[serde(default = "long_fault::all_kinds")]
+        kinds: Vec<String>,
+        /// Whether `long` aims at the leader, or else at a random server. Default: in four of its five seeds.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        at_leader: Option<bool>,
+        /// Lets shorter faults of the same kind lead up to `long`. Each lasts a third as long as the next, and at least
+        /// this time. Default: none.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        ramp_from: Option<Span>,
+        /// The keys that grow if `long` needs more time: `"for"` and `"settle"`. Default: none, or under `chaos` those
+        /// that you do not set.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        extends: Vec<Period>,
     }
     /// Faults that happen close together.
     Bursts {
@@ -646,6 +678,7 @@ impl Faults {
         if let Some(why) = self.moves.iter().flat_map(|moves| &moves.only).find_map(|name| Move::named(name).err()) {
             return wrong_key("moves", why);
         }
+        self.long.iter().try_for_each(LongFault::check)?;
         if let Some(ClockFaults { drift, .. }) = self.clock
             && drift > DRIFT_MAX
         {

@@ -27,6 +27,15 @@ pub struct Plan {
     pub interventions: Vec<Step>,
 }
 
+impl Plan {
+    /// Returns the plan of one seed of a search. A seed with a [long fault](crate::long_fault) can get more time.
+    #[must_use]
+    pub fn of_seed(mut scenario: Scenario, seed: u64) -> Self {
+        scenario.extend_for_long_fault(seed);
+        Self { scenario, seed, interventions: Vec::new() }
+    }
+}
+
 /// A plan, with the guests that run it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

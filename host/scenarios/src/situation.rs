@@ -10,9 +10,9 @@
 use crate::mistake::{Checked, describe_unknown, wrong_key};
 use crate::moves::{EACH_LEADS, Move};
 use crate::swarm::{make_quick, mix};
-use crate::{FaultKind, Faults, NameRule, Scenario, Setting};
+use crate::{FaultKind, Faults, NameRule, Scenario, Setting, long_fault};
 use raftbox_event::names;
-use raftbox_event::units::{Ratio, Span};
+use raftbox_event::units::{Ratio, Span, Spans};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -57,6 +57,18 @@ pub struct Situation {
     /// The number of `faults.client_rush`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_rush: Option<u32>,
+    /// Replaces `faults.write_before_heal`.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub write_before_heal: bool,
+    /// The only kind that the fault `long` takes, such as `"stall"`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub long_kind: Option<String>,
+    /// Whether the fault `long` aims at the leader.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub long_at_leader: Option<bool>,
+    /// The duration of the fault `long`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub long_lasts: Option<Span>,
     /// Replaces `disk.survive`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub survive: Option<Ratio>,
@@ -85,14 +97,19 @@ impl Situation {
         let mut settings = std::mem::take(&mut mixed.node);
         settings.retain(|key, setting| scenario.node.get(key) != Some(setting));
 
+        let long = mixed.faults.long.take();
         Self {
             faults,
+            long_kind: long.as_ref().map(|long| long.kinds.concat()),
+            long_at_leader: long.as_ref().and_then(|long| long.at_leader),
+            long_lasts: long.as_ref().map(|long| long.lasts.high),
             density: mixed.faults.density.first().copied(),
             lossy: mixed.network.rates_mut().iter().any(|rate| !rate.is_never()),
             quick: mixed.network.latency != scenario.network.latency,
             client_slowdown: mixed.faults.client_slowdown.first().copied().filter(|factor| *factor > 1),
             client_stretch: mixed.faults.client_stretch.filter(|factor| *factor > 1),
             client_rush: mixed.faults.client_rush.first().copied().filter(|count| *count > 0),
+            write_before_heal: mixed.faults.write_before_heal && scenario.registers_of(1).is_some(),
             survive: Some(mixed.disk.survive).filter(|survive| *survive != scenario.disk.survive),
             // A seed changes no key of the operator except `gives_up`.
             gives_up: mixed.operator != scenario.operator,
@@ -109,8 +126,18 @@ impl Situation {
         faults.client_slowdown = Vec::from_iter(self.client_slowdown);
         faults.client_stretch = self.client_stretch;
         faults.client_rush = Vec::from_iter(self.client_rush);
+        faults.write_before_heal = self.write_before_heal;
         for kind in FaultKind::ALL.iter().filter(|kind| !self.has(**kind)) {
             faults.leave_out(*kind);
+        }
+        if let Some(long) = &mut faults.long {
+            if let Some(kind) = &self.long_kind {
+                long.kinds = vec![kind.clone()];
+            }
+            long.at_leader = self.long_at_leader.or(long.at_leader);
+            if let Some(Span(duration)) = self.long_lasts {
+                long.lasts = Spans::micros(duration, duration);
+            }
         }
         if let Some(moves) = &mut faults.moves {
             moves.only.clone_from(&self.moves);
@@ -159,6 +186,7 @@ impl Situation {
         if let Some(why) = self.moves.iter().find_map(|name| Move::named(name).err()) {
             return wrong_key("moves", why);
         }
+        self.long_kind.iter().try_for_each(|kind| long_fault::check_kind("long_kind", kind))?;
         for (list, kinds) in [("faults", &self.faults), ("optional_faults", &self.optional_faults)] {
             for key in kinds {
                 match FaultKind::from_key(key) {
@@ -185,6 +213,9 @@ impl fmt::Display for Situation {
         }
         if !self.optional_faults.is_empty() {
             parts.push(format!("sometimes {}", names(&self.optional_faults)));
+        }
+        if let (true, Some(kind), Some(duration)) = (self.has(FaultKind::Long), &self.long_kind, self.long_lasts) {
+            parts.push(format!("with a {kind} of {duration}"));
         }
         if let Some(factor @ 2..) = self.density {
             parts.push(format!("{factor} times as often"));

@@ -21,6 +21,7 @@
 //!
 //! A *move* is a prepared sequence of faults for programs. A *dense* seed has several times as many faults as usual.
 
+use crate::faults::LongFault;
 use crate::moves::{EACH_LEADS, Move};
 use crate::{FaultKind, FaultTrait, Network, Scenario, Setting};
 use raftbox_abi::hash;
@@ -57,6 +58,15 @@ const MOVE_SEEDS: [u64; 2] = [2, 5];
 /// list, because it needs the third seed for changes of members.
 const VARIED_MOVE_SEEDS: [u64; 3] = [2, 5, 7];
 const MOVE_SEED_PERIOD: u64 = 8;
+/// Some faults belong to the seeds with certain remainders modulo this period, so that a short search has them. It has
+/// no common factor with [`MOVE_SEED_PERIOD`], so these seeds come evenly from those with and without moves.
+const RESERVED_SEED_PERIOD: u64 = 11;
+/// The remainder of the seeds with the fault `long`. They leave out the other kinds, which would end its situation.
+const LONG_FAULT_SEED: u64 = 6;
+/// The remainders of the seeds that can have the fault `lookup_fails`.
+const LOOKUP_SEEDS: [u64; 3] = [8, 9, 10];
+/// The remainders of the seeds that can keep `write_before_heal`. A further write can also hide a loss.
+const HEAL_WRITE_SEEDS: [u64; 5] = [LONG_FAULT_SEED, 7, 8, 9, 10];
 /// A *quick* seed takes its latencies and the times of its syncs from the lowest 1/8 of their ranges.
 const QUICK_PART: u64 = 8;
 /// The share of dense seeds that are quick. Their clusters commit something even between two faults.
@@ -125,6 +135,7 @@ fn pick<T>(mut draw: Draw, values: &[T]) -> Option<&T> {
 pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     let mut mixed = scenario.clone();
     remove_impossible_moves(&mut mixed);
+    mixed.faults.long = choose_long_fault(scenario, seed);
     let densities = std::mem::take(&mut mixed.faults.density);
     if scenario.faults.swarm {
         vary_faults(&mut mixed, &densities, seed);
@@ -160,6 +171,17 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
         reconcile_switches(&mut mixed, scenario);
     }
     mixed
+}
+
+/// Returns the long fault of a seed, if it has one.
+fn choose_long_fault(scenario: &Scenario, seed: u64) -> Option<LongFault> {
+    let long = scenario.faults.long.as_ref()?;
+    let draw = Draw::new(seed, Concern::LongFault, [0; 3]);
+    if !scenario.faults.swarm {
+        return long.choose(scenario, seed, draw);
+    }
+    let is_reserved = seed % RESERVED_SEED_PERIOD == LONG_FAULT_SEED;
+    long.choose(scenario, seed / RESERVED_SEED_PERIOD, draw).filter(|_| is_reserved)
 }
 
 /// Removes the moves that the scenario rules out, and the kind `moves` if none remains.
@@ -235,18 +257,25 @@ fn vary_faults(mixed: &mut Scenario, densities: &[u32], seed: u64) {
 
     // A browser runs no programs, so it needs no code for their operator.
     let has_operator = !cfg!(target_family = "wasm") && mixed.operator_changes_members();
-    let is_quiet = has_operator && operator_draw(seed, "quiet").happens(QUIET);
+    let has_long_fault = mixed.faults.long.is_some();
+    let is_quiet = has_operator && !has_long_fault && operator_draw(seed, "quiet").happens(QUIET);
     let has_moves = keep_moves_in_some_seeds(mixed, has_operator, seed);
-    let left_out = if is_quiet || has_moves { LEFT_OUT_IF_QUIET } else { LEFT_OUT };
+    let left_out = if is_quiet || has_moves || has_long_fault { LEFT_OUT_IF_QUIET } else { LEFT_OUT };
+
+    let is_among = |remainders: &[u64]| !has_moves && remainders.contains(&(seed % RESERVED_SEED_PERIOD));
+    mixed.faults.lookup_fails.take_if(|_| !is_among(&LOOKUP_SEEDS));
+    mixed.faults.write_before_heal &= is_among(&HEAL_WRITE_SEEDS);
 
     // With an operator, the client's administrative requests are left out like faults.
     if has_operator && let Some(client) = &mut mixed.client {
         client.admin.retain(|admin| !operator_draw(seed, &admin.request).happens(left_out));
     }
 
-    // A seed with moves and a quiet seed ignore `unwanted_kinds`, and draw again which kinds they leave out.
+    // The first three sorts of seeds ignore `unwanted_kinds`, and leave out other kinds.
     if has_moves {
         make_room_for_moves(mixed, seed);
+    } else if has_long_fault {
+        make_room_for_long_fault(mixed);
     } else if is_quiet {
         make_quiet(mixed, seed);
     } else {
@@ -258,7 +287,7 @@ fn vary_faults(mixed: &mut Scenario, densities: &[u32], seed: u64) {
 
     // An operator waits for new entries between its changes, so a slow client would cost it many of them.
     let is_dense = !mixed.faults.density.is_empty();
-    if has_operator && !has_moves {
+    if has_operator && !has_moves && !has_long_fault {
         let slowdown = mixed.faults.client_slowdown.iter().min();
         mixed.faults.client_slowdown = Vec::from_iter(slowdown.copied());
     } else if is_dense && swarm_draw(seed, Purpose::Density, 1).happens(QUICK_IF_DENSE) {
@@ -288,8 +317,8 @@ fn vary_intervals(mixed: &mut Scenario, draws: &mut NumberedDraws) -> Vec<FaultK
 
     let mut unwanted_kinds = Vec::new();
     for (kind, interval) in mixed.faults.intervals_mut() {
-        // Moves follow each other without a pause, in the seeds that have them.
-        if kind == FaultKind::Moves {
+        // Moves follow each other without a pause, in the seeds that have them. A long fault happens only once.
+        if matches!(kind, FaultKind::Moves | FaultKind::Long) {
             continue;
         }
 
@@ -304,7 +333,8 @@ fn vary_intervals(mixed: &mut Scenario, draws: &mut NumberedDraws) -> Vec<FaultK
         };
 
         let left_out = if is_member_fault(kind) { member_fault_left_out } else { LEFT_OUT };
-        if draw.happens(left_out) {
+        // Only a few seeds can have failing lookups, so none of them leaves those out.
+        if draw.happens(left_out) && kind != FaultKind::LookupFails {
             unwanted_kinds.push(kind);
         }
 
@@ -346,7 +376,7 @@ pub(crate) fn make_quick(mixed: &mut Scenario) {
 fn keep_moves_in_some_seeds(mixed: &mut Scenario, has_operator: bool, seed: u64) -> bool {
     let Some(moves) = &mut mixed.faults.moves else { return false };
     let remainders: &[u64] = if moves.vary && !has_operator { &VARIED_MOVE_SEEDS } else { &MOVE_SEEDS };
-    let is_move_seed = remainders.contains(&(seed % MOVE_SEED_PERIOD));
+    let is_move_seed = remainders.contains(&(seed % MOVE_SEED_PERIOD)) && mixed.faults.long.is_none();
     if is_move_seed && moves.only.iter().any(|name| name != EACH_LEADS.name) {
         return true;
     }
@@ -375,14 +405,26 @@ fn make_room_for_moves(mixed: &mut Scenario, seed: u64) {
     }
 
     // Moves send their own requests, so the client's would mostly cost time.
-    let slowdown = mixed.faults.client_slowdown.iter().max();
-    mixed.faults.client_slowdown = Vec::from_iter(slowdown.copied());
+    use_slowest_client(mixed);
     mixed.faults.client_rush.clear();
 
     // A move waits for states, so it gets through more of them if each round trip is short.
     if mixed.faults.moves.as_ref().is_some_and(|moves| moves.vary) {
         make_quick(mixed);
     }
+}
+
+/// Leaves out the other kinds of faults, except for the move that can follow them.
+fn make_room_for_long_fault(mixed: &mut Scenario) {
+    for kind in FaultKind::ALL.iter().filter(|kind| !matches!(kind, FaultKind::Long | FaultKind::Moves)) {
+        mixed.faults.leave_out(*kind);
+    }
+    use_slowest_client(mixed);
+}
+
+fn use_slowest_client(mixed: &mut Scenario) {
+    let slowdown = mixed.faults.client_slowdown.iter().max();
+    mixed.faults.client_slowdown = Vec::from_iter(slowdown.copied());
 }
 
 /// Whether a kind of fault changes the members.
@@ -463,6 +505,9 @@ pub fn describe_mix(scenario: &Scenario, seed: u64) -> String {
             phrases.push("quick messages and syncs".to_owned());
         }
         let only_ends_with_move = mixed.faults.moves.take_if(|moves| moves.only == [EACH_LEADS.name]).is_some();
+        if let Some(long) = mixed.faults.long.take() {
+            phrases.push(format!("a long {} of {}", long.kinds.concat(), long.lasts.high));
+        }
         for (kind, interval) in mixed.faults.intervals_mut() {
             phrases.push(format!("{} every {interval}", kind.key()));
         }
@@ -490,6 +535,9 @@ pub fn describe_mix(scenario: &Scenario, seed: u64) -> String {
         && scenario.client_programs() > 0
     {
         phrases.push(format!("client_rush {count}"));
+    }
+    if scenario.faults.swarm && mixed.faults.write_before_heal && scenario.registers_of(1).is_some() {
+        phrases.push("write_before_heal".to_owned());
     }
     if scenario.voters.is_none()
         && let Some(voters) = mixed.voters

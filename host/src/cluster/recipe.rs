@@ -29,6 +29,7 @@ use crate::pack::{self, PackedNodes};
 use crate::paths::{folder_of, is_scenario_file};
 use raftbox_event::SERVERS_MAX;
 use raftbox_scenario::builds::is_module;
+use raftbox_scenario::long_fault::Period;
 use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_scenario::placeholder::fill_node;
 use raftbox_scenario::teaching::Lesson;
@@ -287,6 +288,7 @@ impl Recipe {
         }
         if let Some(duration) = changes.duration {
             scenario.duration = duration;
+            scenario.fix_period(Period::For);
             flags.push(format!("--for {duration}"));
         }
 

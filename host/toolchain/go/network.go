@@ -8,7 +8,9 @@ import (
 	"context"
 	"internal/poll"
 	"io"
+	"net/netip"
 	"os"
+	"time"
 )
 
 // lookupOrder lets a resolver with its own Dial ask for a name that /etc/hosts lacks.
@@ -26,6 +28,61 @@ func raftboxUnknownName(ctx context.Context) error {
 		return mapErr(err)
 	}
 	return errNoSuchHost
+}
+
+// raftboxLookUp returns 0 if a lookup gets this address, one of the two errors below, or the milliseconds until it must ask again.
+//
+//go:wasmimport raftbox look_up
+func raftboxLookUp(ip, waited uint32) int32
+
+const raftboxNotFound, raftboxTimedOut = -1, -2
+
+func (r *Resolver) lookupHost(ctx context.Context, host string) ([]string, error) {
+	found, err := r.wasilookupHost(ctx, host)
+	if len(found) > 0 {
+		address, _ := netip.ParseAddr(found[0])
+		if err := raftboxAwaitAnswer(ctx, address); err != nil {
+			return nil, newDNSError(err, host, "")
+		}
+	}
+	return found, err
+}
+
+func (r *Resolver) lookupIP(ctx context.Context, network, host string) ([]IPAddr, error) {
+	found, err := r.wasilookupIP(ctx, network, host)
+	if len(found) > 0 {
+		address, _ := netip.AddrFromSlice(found[0].IP)
+		if err := raftboxAwaitAnswer(ctx, address.Unmap()); err != nil {
+			return nil, newDNSError(err, host, "")
+		}
+	}
+	return found, err
+}
+
+// raftboxAwaitAnswer waits as long as a fault holds up the lookup of a name with this address, and returns its error.
+func raftboxAwaitAnswer(ctx context.Context, address netip.Addr) error {
+	if !address.Is4() {
+		return nil
+	}
+	bytes := address.As4()
+	ip := uint32(bytes[0])<<24 | uint32(bytes[1])<<16 | uint32(bytes[2])<<8 | uint32(bytes[3])
+	for waited := uint32(0); ; {
+		pause := raftboxLookUp(ip, waited)
+		switch pause {
+		case 0:
+			return nil
+		case raftboxNotFound:
+			return errNoSuchHost
+		case raftboxTimedOut:
+			return os.ErrDeadlineExceeded
+		}
+		select {
+		case <-ctx.Done():
+			return mapErr(ctx.Err())
+		case <-time.After(time.Duration(pause) * time.Millisecond):
+			waited += uint32(pause)
+		}
+	}
 }
 
 // raftboxSplice copies up to remain bytes from one connection to another.

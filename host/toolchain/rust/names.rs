@@ -2,11 +2,23 @@
 
 use std::ffi::{CStr, c_char};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::time::Duration;
 
 const AF_INET: u16 = 1;
 pub(crate) const AF_INET6: u16 = 2;
 const AI_PASSIVE: i32 = 1;
 const EAI_NONAME: i32 = -2;
+const EAI_AGAIN: i32 = -3;
+
+/// The host's error for an unknown name. Its other one is a timeout.
+const NOT_FOUND: i32 = -1;
+
+#[link(wasm_import_module = "raftbox")]
+unsafe extern "C" {
+    /// Returns 0 if a lookup gets this address, an error below 0, or the milliseconds until it must ask again.
+    #[link_name = "look_up"]
+    safe fn ask_host(ip: u32, waited: u32) -> i32;
+}
 
 /// The host's numbers for all addresses of both versions, for those of one version, and for `::1`.
 const ALL: u32 = 0;
@@ -91,8 +103,24 @@ struct Found {
     name_and_next: [usize; 2],
 }
 
-/// Looks a name up in `/etc/hosts`.
-fn look_up(name: &str) -> Option<IpAddr> {
+/// Looks a name up, and waits as long as a fault holds that up. The error is that of `getaddrinfo`.
+fn look_up(name: &str) -> Result<IpAddr, i32> {
+    let ip = find_in_hosts(name).ok_or(EAI_NONAME)?;
+    let IpAddr::V4(four) = ip else { return Ok(ip) };
+    let mut waited = 0;
+    loop {
+        let pause = match ask_host(four.to_bits(), waited) {
+            0 => return Ok(ip),
+            NOT_FOUND => return Err(EAI_NONAME),
+            ..0 => return Err(EAI_AGAIN),
+            pause => pause.unsigned_abs(),
+        };
+        std::thread::sleep(Duration::from_millis(pause.into()));
+        waited += pause;
+    }
+}
+
+fn find_in_hosts(name: &str) -> Option<IpAddr> {
     std::fs::read_to_string("/etc/hosts").ok()?.lines().find_map(|line| {
         let mut words = line.split_whitespace();
         words.next().filter(|_| words.any(|word| word.eq_ignore_ascii_case(name)))?.parse().ok()
@@ -111,7 +139,10 @@ unsafe extern "C" fn __wrap_getaddrinfo(
     let [flags, family, kind, protocol] = hints.copied().unwrap_or_default();
     let [own, any] = if family == AF_INET6.into() { ["::1", "::"] } else { ["127.0.0.1", "0.0.0.0"] };
     let name = text(name).unwrap_or(if flags & AI_PASSIVE == 0 { own } else { any }.into());
-    let Some(ip) = name.parse().ok().or_else(|| look_up(&name)) else { return EAI_NONAME };
+    let ip = match name.parse().or_else(|_| look_up(&name)) {
+        Ok(ip) => ip,
+        Err(error) => return error,
+    };
     let (address, size) = encode(ip, text(port).and_then(|port| port.parse().ok()).unwrap_or(0));
     let kind = if kind == 0 { crate::sockets::SOCK_STREAM } else { kind };
     let (family, address) = (address.family.into(), Box::new(address));
@@ -123,6 +154,7 @@ unsafe extern "C" fn __wrap_getaddrinfo(
 extern "C" fn __wrap_freeaddrinfo(_: Option<Box<Found>>) {}
 
 #[unsafe(no_mangle)]
-extern "C" fn __wrap_gai_strerror(_: i32) -> *const c_char {
-    c"Name or service not known".as_ptr()
+extern "C" fn __wrap_gai_strerror(error: i32) -> *const c_char {
+    let text = if error == EAI_AGAIN { c"Temporary failure in name resolution" } else { c"Name or service not known" };
+    text.as_ptr()
 }

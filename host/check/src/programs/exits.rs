@@ -5,8 +5,8 @@
 //!
 //! 1. Was the end expected, for example after a signal or after the server's removal? Then it is no failure.
 //! 2. Has it an *excuse*? Then the result lists it, but the run does not fail. Only a deliberate end can have one, for
-//!    example after a disk fault or a signal. A server with the key `restart` may also exit while the cluster starts,
-//!    and during a fault. A *defect*, such as a nil pointer, has no excuse.
+//!    example after a disk fault, a failed lookup or a signal. A server with the key `restart` may also exit while the
+//!    cluster starts, and during a fault. A *defect*, such as a nil pointer, has no excuse.
 //! 3. Has a server exited with code 0? That proves no bug, but the run has lacked that server, and has no result.
 //! 4. Otherwise it is a violation (a `Breach`), whose message quotes the reason from the program's output.
 //!
@@ -15,6 +15,7 @@
 use super::disks::Disks;
 use super::expected_exits::{Doubt, Doubts, ExitRules};
 use super::fault_periods::FaultPeriods;
+use super::lookups::Lookups;
 use super::members::Members;
 use super::startup::Startup;
 use super::{PROGRAMS, Starts};
@@ -197,6 +198,7 @@ pub(super) struct Exits {
     /// The failures, in order.
     pub(super) failures: Vec<Breach>,
     doubts: Doubts,
+    lookups: Lookups,
     /// Describes the exit that leaves the run without a result, when the run is over.
     remaining_doubt: Option<String>,
     is_run_over: bool,
@@ -209,6 +211,7 @@ impl Exits {
 
     /// Processes an event of the machine `node`.
     pub(super) fn observe(&mut self, observed: &Observed<'_>, node: NodeId, run: &Run<'_>, excuses: &mut Excuses) {
+        self.lookups.observe(observed, node);
         match observed.event {
             Event::Cause(cause) => match *cause {
                 Cause::Signal { signal: Signal::Terminate, .. } => {
@@ -360,9 +363,13 @@ impl Exits {
             return Judgement::Fails;
         }
 
-        // Only a disk fault excuses a panic.
+        // Only a disk fault or a failed lookup excuses a panic.
         if let Some(trouble) = run.disks.fault_excusing_exit(node) {
             return Judgement::Excused(ExcuseReason::Exit(trouble));
+        }
+        let panic = process.is_panicking.then_some(process.output.as_str());
+        if self.lookups.excuses_exit(node, panic, now, run.startup.election()) {
+            return Judgement::Excused(ExcuseReason::Lookup);
         }
         if process.is_panicking && !exits_with_zero {
             return Judgement::Fails;

@@ -170,7 +170,7 @@ impl FaultPeriods {
             Operation::Pulls(Lever::Resume(work), _) => {
                 self.stalled.remove(&(node, work));
             }
-            Operation::Pulls(Lever::Transfer(_), _) | Operation::IsBusy(_) => {}
+            Operation::Pulls(Lever::Transfer(_), _) | Operation::IsBusy(_) | Operation::Resolves(_) => {}
             _ => return false,
         }
         true
@@ -209,6 +209,7 @@ impl FaultPeriods {
         let has_lasting_fault = !self.cuts.is_empty()
             || !self.stalled.is_empty()
             || roster.is_busy
+            || roster.has_failing_lookups()
             || self.stopped.iter().copied().any(is_member)
             || self.syncs.values().any(|due| *due < now)
             || self.packets.values().any(|due| now.saturating_sub(*due) > election);

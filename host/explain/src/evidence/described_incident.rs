@@ -20,6 +20,8 @@ pub(crate) enum Category {
     Pause,
     Disk,
     Network,
+    /// A failed lookup of a name.
+    Lookup,
     Clock,
     /// A server is elected.
     Leads,
@@ -70,6 +72,7 @@ impl DescribedIncident {
             Topic::Pauses | Topic::Resumes => Category::Pause,
             Topic::Disk => Category::Disk,
             Topic::Network { .. } => Category::Network,
+            Topic::Lookup(_) => Category::Lookup,
             Topic::Clock => Category::Clock,
             Topic::Leadership { .. } => Category::Leads,
             Topic::State => Category::State,

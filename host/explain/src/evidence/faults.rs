@@ -10,7 +10,9 @@ use super::DescribedIncident;
 use crate::incident::{Incident, IncidentKind, Lifecycle, Stop};
 use crate::phrases::{cut_links, node_names};
 use crate::story::Topic;
-use raftbox_event::{Cause, DiskFault, Event, EventNumber, Lever, MoveStage, NodeId, Operation, Signal, Work};
+use raftbox_event::{
+    Cause, DiskFault, Event, EventNumber, Lever, MoveStage, NodeId, Operation, Resolution, Signal, Work,
+};
 use raftbox_observe::Observed;
 use raftbox_observe::links::{Cuts, Link};
 use raftbox_scenario::moves::{FOLLOWER_LEADS, Move};
@@ -30,6 +32,7 @@ enum Fault {
     Paused,
     FastClock,
     SlowClock,
+    Nameless,
 }
 
 /// The faults that a restart ends.
@@ -48,6 +51,7 @@ impl Fault {
             Self::Paused => "paused",
             Self::FastClock => "fast clock",
             Self::SlowClock => "slow clock",
+            Self::Nameless => "name does not resolve",
         }
     }
 }
@@ -126,6 +130,7 @@ impl LastingFaults {
         match *operation {
             Operation::Pulls(Lever::Stall(work), _) => self.set(Fault::Stalled(work), node, true, event),
             Operation::Pulls(Lever::Resume(work), _) => self.set(Fault::Stalled(work), node, false, event),
+            Operation::Resolves(resolution) => self.set(Fault::Nameless, node, resolution != Resolution::Works, event),
             Operation::Move(MoveStage::Begins, ref name) => {
                 self.moves.extend(Move::named(name).map(|what| MoveSpan { what, began: event, ended: None }));
             }

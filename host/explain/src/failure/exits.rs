@@ -69,6 +69,8 @@ pub(super) fn explain_server_exit(chain: &mut Chain<'_>, node: NodeId) {
     chain.add(snapshots::last_mention(chain, node, &life));
 
     // Show its earlier faults.
+    let failed_lookup = chain.last_incident(node, &[Category::Lookup], exit);
+    chain.add_incident(failed_lookup.filter(|lookup| life.contains(&lookup.event_number())));
     chain.add_clock_jumps(node, &(EventNumber::FIRST..exit));
     if named_loss.is_none() {
         chain.add(chain.last_disk_damage(node, exit));

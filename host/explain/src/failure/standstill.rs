@@ -38,6 +38,7 @@ pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach, lagging: Option<No
         let leader = chain.last_election(EventNumber::MAX).map(|election| election.node);
         servers.retain(|node| *node == lagging || Some(*node) == leader);
         snapshots::add_state_origin(chain, lagging, &(since..end));
+        add_failed_lookup(chain, lagging, leader);
     }
     choose_stack_samples(chain, last_progress);
 
@@ -61,6 +62,17 @@ pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach, lagging: Option<No
     chain.blame(lagging);
     chain.blame(first_on_server.map(|incident| incident.node));
     chain.add(faults.map(DescribedIncident::line));
+}
+
+/// Adds the last failed lookup of the lagging server's name by the process that leads now, or by any process that still
+/// runs if no leader is known. That process may never have tried again.
+fn add_failed_lookup(chain: &mut Chain<'_>, lagging: NodeId, leader: Option<NodeId>) {
+    let lookup = chain.incidents(EventNumber::FIRST..EventNumber::MAX).rfind(|incident| {
+        incident.topic == Topic::Lookup(lagging)
+            && leader.is_none_or(|leader| leader == incident.node)
+            && incident.event_number() >= chain.life_start(incident.node, EventNumber::MAX)
+    });
+    chain.add_incident(lookup);
 }
 
 /// Explains the exit of the lagging server, or else the first server's exit if no majority is left.

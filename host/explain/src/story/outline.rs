@@ -53,6 +53,7 @@ impl Sentence {
             // failure.
             Topic::Stops(Stop::Halt) | Topic::Exits => (OutlineRole::Reaction, full_text),
             Topic::Stops(_) | Topic::Signal(_) | Topic::Pauses | Topic::Clock => (OutlineRole::Fault, self.headline()),
+            Topic::Lookup(_) => (OutlineRole::Fault, full_text),
             Topic::Network { .. } if is_bad => (OutlineRole::Fault, full_text),
             Topic::Disk if is_bad => (OutlineRole::Fault, self.headline()),
             Topic::Network { is_whole: false } => (OutlineRole::Recovery, full_text),

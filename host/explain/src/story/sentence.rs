@@ -68,6 +68,8 @@ pub(crate) enum Topic {
     Network {
         is_whole: bool,
     },
+    /// A server's lookup of the name of this peer runs into a fault.
+    Lookup(NodeId),
     /// A clock jumps, or changes its speed.
     Clock,
     /// A node campaigns, leads, steps down or changes the members, in this term if the sentence names one.

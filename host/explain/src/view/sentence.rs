@@ -22,8 +22,8 @@ use raftbox_abi::client::Attempt;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, PropertyKind, Role};
 use raftbox_event::{
-    Cause, ClientId, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FileName, Lever, MessageName, Micros,
-    NodeId, Survivor, SyncedBytes,
+    Cause, ClientId, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FailedLookup, FileName, Lever,
+    MessageName, Micros, NodeId, Survivor, SyncedBytes,
 };
 use raftbox_observe::log_line::without_colours;
 
@@ -306,9 +306,10 @@ impl Scene<'_> {
                 format!("{who} syncs its last {count} {writes}, {bytes} bytes (sync {sync})")
             }
 
-            // These five effects of programs are stored as notes, so they must come before the arm for other notes.
+            // These effects of programs are stored as notes, so they must come before the arm for other notes.
             _ if let Some(bytes) = SyncedBytes::of(effect) => format!("{who} {}", bytes.words()),
             _ if let Some(note) = DiskEncounter::of(effect) => format!("{who} {}", note.words()),
+            _ if let Some(lookup) = FailedLookup::of(effect) => format!("{who} {}", lookup.words()),
             _ if let Some((_, lever)) = Lever::performed_in(effect) => format!("{who} {}", lever.describe_result()),
             _ if let Some((_, name)) = FileName::of(effect) => format!("{who} {}", name.words()),
             _ if let Some((_, fact)) = raftbox_observe::facts::text(self.seen.observed.event) => {

@@ -161,6 +161,11 @@ impl Addresses {
         is_forwarded.then_some(node)
     }
 
+    /// Returns the other server with this address, if this machine is a server too.
+    pub(super) fn peer_at(&self, ip: Ip) -> Option<NodeId> {
+        self.machine_at(ip).filter(|node| is_server(self.own_node) && is_server(*node) && *node != self.own_node)
+    }
+
     /// Remembers the address of an outgoing datagram, so that [`Self::source_ip`] can give it to the replies.
     pub(super) fn note_destination(&mut self, to: NodeId, ip: Ip, datagram: &[u8]) {
         if self.reaches_old_addresses()

@@ -27,7 +27,7 @@ use crate::kernel::machine::{DiskData, DiskSpace, HostsChange, Machine};
 use crate::nanos::Nanos;
 use crate::net::tcp::{self, Ip};
 use crate::net::{Network, Stack};
-use raftbox_event::{Connection, FileCall, Lever, Micros, NodeId, Order, Signal, Work};
+use raftbox_event::{Connection, FileCall, Lever, LookupFailure, Micros, NodeId, Order, Resolution, Signal, Work};
 use raftbox_observe::census::Census;
 use raftbox_observe::facts;
 use raftbox_observe::host_line::MachineLimit;
@@ -429,6 +429,15 @@ impl Machine for SimulatedMachine {
 
     fn roster(&self) -> Option<&Roster> {
         self.turn.as_deref().map(Turn::roster)
+    }
+
+    fn resolution_of(&mut self, ip: Ip) -> Option<(NodeId, Resolution)> {
+        let peer = self.addresses.peer_at(ip)?;
+        Some((peer, self.turn().roster().server(peer).resolution))
+    }
+
+    fn note_failed_lookup(&mut self, peer: NodeId, failure: LookupFailure) {
+        self.turn().note_failed_lookup(peer, failure);
     }
 
     fn take_hosts_change(&mut self) -> Option<HostsChange> {

@@ -17,7 +17,8 @@ use crate::files::mappings::Mapping;
 use crate::files::{DirectoryChange, Files, InodeId, SyncRequest};
 use crate::nanos::Nanos;
 use crate::net::Network;
-use raftbox_event::{FileCall, Lever, Order, Signal, Work};
+use crate::net::tcp::Ip;
+use raftbox_event::{FileCall, Lever, LookupFailure, NodeId, Order, Resolution, Signal, Work};
 use raftbox_observe::census::Census;
 use raftbox_observe::host_line::MachineLimit;
 use raftbox_observe::roster::Roster;
@@ -176,6 +177,15 @@ pub(crate) trait Machine: Any + Send {
     fn take_hosts_change(&mut self) -> Option<HostsChange> {
         None
     }
+
+    /// Returns the other server with this address, and the result that this machine gets for its name. Returns `None`
+    /// if no fault can hit that lookup.
+    fn resolution_of(&mut self, _ip: Ip) -> Option<(NodeId, Resolution)> {
+        None
+    }
+
+    /// Records that a lookup of another server's name has run into a fault.
+    fn note_failed_lookup(&mut self, _peer: NodeId, _failure: LookupFailure) {}
 
     /// Returns the seed for the program's remaining random choices, if the run has got a new one since the last call.
     fn take_seed(&mut self) -> Option<u64> {

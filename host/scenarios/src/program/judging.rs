@@ -230,10 +230,10 @@ impl Scenario {
     }
 
     /// Whether events show each fault. No event shows that a message or a sync waits, and the checkers ignore *levers*,
-    /// the commands to a server's Raft library.
+    /// the commands to a server's Raft library. They also cannot tell which connections a failed lookup prevents.
     fn events_show_all_faults(&self) -> bool {
-        let mut hidden_kinds =
-            FaultKind::all_with(FaultTrait::Delay).chain([FaultKind::Stall, FaultKind::Lag, FaultKind::Moves]);
+        let other_kinds = [FaultKind::Stall, FaultKind::Lag, FaultKind::Moves, FaultKind::Long, FaultKind::LookupFails];
+        let mut hidden_kinds = FaultKind::all_with(FaultTrait::Delay).chain(other_kinds);
         let has_hidden_fault = hidden_kinds.any(|kind| self.faults.has(kind));
 
         let is_hidden = |act: &Act| {
@@ -244,6 +244,7 @@ impl Scenario {
                     | Act::Stall(_)
                     | Act::Disk(..)
                     | Act::Pull(_, Lever::Stall(_))
+                    | Act::Resolve(..)
                     | Act::Move { .. }
             )
         };

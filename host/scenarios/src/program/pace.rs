@@ -4,6 +4,8 @@
 //! The profile assumes elections of 300 ms. For servers that need 600 ms, faults come half as often and last twice as
 //! long. They begin when the first leader is due. Times that the user's own file sets stay as they are.
 //!
+//! Only the duration of the fault `long` does not shrink with the elections, because leases do not either.
+//!
 //! Requests cost more CPU time than faults. So for slow servers, the pauses of the built-in client grow too, and it
 //! spends its requests just before faults and after elections.
 //!
@@ -12,11 +14,12 @@
 
 use crate::faults::FACTOR_MAX;
 use crate::library::PROFILES;
+use crate::long_fault::Period;
 use crate::mistake::Mistake;
 use crate::{OwnFile, Scenario, merge_tables, spelled};
 use raftbox_check::programs::STABLE;
 use raftbox_event::Micros;
-use raftbox_event::units::Span;
+use raftbox_event::units::{Span, Spans};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 use std::str::FromStr;
@@ -207,6 +210,24 @@ fn profile_length() -> Micros {
     length
 }
 
+/// Returns the keys that fit the profile's fault `long` to a pace and a file, as TOML.
+///
+/// Its shortest durations grow with slow elections. Its longest one only stays twice as long, because of the cost.
+fn fit_long_fault(in_profile: &Value, pace: Pace, file: OwnFile<'_>) -> String {
+    let Spans { low, high } = in_profile["lasts"].clone().try_into().expect("the profile has a range");
+    let ramp_from: Span = in_profile["ramp_from"].clone().try_into().expect("the profile has a ramp");
+    let [shortest, ramp_from] = [low, ramp_from].map(|Span(time)| time.max(time * pace.election / ASSUMED_ELECTION));
+    let ramp_from = format_rounded_up(ramp_from);
+    let lasts = [shortest, high.0.max(2 * shortest)].map(format_rounded_up);
+
+    // A pace has a length if the servers' own timers make each second costly.
+    let extends_window = !file.has("for") && pace.length.is_none();
+    let periods = [(Period::For, extends_window), (Period::Settle, !file.has("settle"))];
+    let extends = Vec::from_iter(periods.into_iter().filter_map(|(period, extends)| extends.then_some(period)));
+    let extends = Value::try_from(extends).expect("periods are texts");
+    format!("faults.long = {{ lasts = {lasts:?}, ramp_from = {ramp_from:?}, extends = {extends} }}")
+}
+
 impl Scenario {
     /// Whether this is a cluster of programs whose faults should be [fitted](Self::read_paced) to its elections.
     #[must_use]
@@ -237,9 +258,11 @@ impl Scenario {
         }
 
         // Scale the times, and let the faults begin with the first leader.
+        let long_fault = fit_long_fault(&changes["faults"]["long"], pace, OwnFile { text, variant });
         for (_, value) in &mut changes {
             map_times(value, &|time| time * election / ASSUMED_ELECTION);
         }
+        merge_tables(&mut changes, &parse(&long_fault));
         map_times(&mut changes["for"], &|time| length.unwrap_or(time) + start);
         let faults_from = format_rounded_up(start);
         let unscaled = format!("network.loss = '{LOSS}'\nfaults.from = '{faults_from}'\nfaults.until = '0s'");

@@ -52,6 +52,7 @@ impl Scenario {
             ("client_slowdown", !self.faults.client_slowdown.is_empty()),
             ("client_stretch", self.faults.client_stretch.is_some()),
             ("client_rush", !self.faults.client_rush.is_empty()),
+            ("write_before_heal", self.faults.write_before_heal),
         ] {
             if is_set && !self.has_programs() {
                 unused.add(&format!("faults.{key}"), &format!("`{key}` needs a cluster of programs"));
@@ -222,6 +223,10 @@ impl Scenario {
 
         if !self.faults.is_off(FaultKind::Moves) && self.client_programs() == 0 {
             unused.add("faults.moves", "moves wait for commits, so they need a table [client]");
+        }
+
+        if self.faults.write_before_heal && self.registers_of(1).is_none() {
+            unused.add("faults.write_before_heal", "`write_before_heal` needs the built-in client, with registers");
         }
 
         if self.faults.is_off(FaultKind::Crash) && self.faults.rare.is_some() {

@@ -23,7 +23,7 @@ use crate::{Replacement, Scenario};
 use raftbox_abi::note::ReadMode;
 use raftbox_check::audited_key_kind;
 use raftbox_event::units::Span;
-use raftbox_event::{Alteration, ClientId, Endpoint, FileCall, Lever, MessageName, NodeId};
+use raftbox_event::{Alteration, ClientId, Endpoint, FileCall, Lever, MessageName, NodeId, Resolution};
 
 /// The action of a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -90,6 +90,8 @@ pub enum Act {
     Pull(Target, Lever),
     /// The nth call of this kind from now on fails, in a program. The first has the number 1.
     FailCall(Target, FileCall, u8),
+    /// Other servers get this result for the name of a program's machine from now on.
+    Resolve(Target, Resolution),
     /// A cluster of programs makes a move, when the earlier ones have ended.
     Move {
         /// The move.
@@ -345,6 +347,7 @@ impl Act {
             | Self::Complete(Syncs::Of(node))
             | Self::Fail(Syncs::Of(node))
             | Self::FailCall(node, ..)
+            | Self::Resolve(node, _)
             | Self::Pull(node, _) => Some(node),
             _ => None,
         }
@@ -407,6 +410,7 @@ impl Act {
                 Err("only programs have levers; a guest takes \"compact\", and its disk can stall".into())
             }
             Self::FailCall(..) => Err("only the reads and opens of programs can fail; use \"fail-write\"".into()),
+            Self::Resolve(..) => Err("only programs look up names; use \"isolate\"".into()),
             Self::Move { .. } => Err("only programs have moves; guests have large steps".into()),
             _ if self.has_role() => {
                 Err("only programs have \"follower\", and \"leader\" in a list; name a node such as \"S1\"".into())
@@ -441,6 +445,7 @@ impl Act {
             | Self::Fail(Syncs::Of(node))
             | Self::FailCall(node, ..)
             | Self::Pull(node, _)
+            | Self::Resolve(node, _)
             | Self::Move { follower: node, .. } => check_target(node),
             Self::Disk(node, damage) => {
                 check_target(node)?;

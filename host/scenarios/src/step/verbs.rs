@@ -36,7 +36,7 @@ use crate::condition::Condition;
 use crate::mistake::describe_unknown;
 use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use raftbox_event::units::Span;
-use raftbox_event::{Alteration, Endpoint, FileCall, Lever, MessageName, Work};
+use raftbox_event::{Alteration, Endpoint, FileCall, Lever, MessageName, Resolution, Work};
 use serde::{Deserialize, Serialize};
 
 /// Defines the keys of a step besides `at`, `after` and `do`.
@@ -141,6 +141,10 @@ keys! {
 
 /// The keys for the time of a step, besides `at` and `after`.
 const TIME_KEYS: &[&str] = &["then", "once"];
+
+/// The values of `how` in the step `fail-lookup`.
+const NOT_FOUND: &str = "not-found";
+const TIMEOUT: &str = "timeout";
 
 /// The senders and the receivers.
 type Ends = (Vec<Name>, Vec<Name>);
@@ -301,6 +305,11 @@ const VERBS: &[Verb] = &[
     Verb("fail-read", &["node"], &["nth"], |keys| keys.failing_call(FileCall::Read)),
     // For programs: The server's next `open` fails with "too many open files". Otherwise this step is like `fail-read`.
     Verb("fail-open", &["node"], &["nth"], |keys| keys.failing_call(FileCall::Open)),
+    // For programs: Other servers cannot look up the server's name, until `heal-lookup`. They get "no such host". With
+    // `how = "timeout"`, a lookup waits instead, and fails after 10 s.
+    Verb("fail-lookup", &["node"], &["how"], Table::fail_lookup),
+    // For programs: Lookups of the server's name work again.
+    Verb("heal-lookup", &["node"], &[], |keys| Ok(Act::Resolve(keys.node(), Resolution::Works))),
 ];
 
 /// Checks that the `given` keys have all required ones, and otherwise only optional ones. `what` names their owner.
@@ -417,6 +426,14 @@ impl Table {
         }
     }
 
+    fn fail_lookup(&self) -> Result<Act, String> {
+        match self.how.as_deref() {
+            None | Some(NOT_FOUND) => Ok(Act::Resolve(self.node(), Resolution::NotFound)),
+            Some(TIMEOUT) => Ok(Act::Resolve(self.node(), Resolution::Timeout)),
+            Some(other) => Err(describe_unknown("failure of a lookup", other, &[NOT_FOUND, TIMEOUT])),
+        }
+    }
+
     fn alter(&self) -> Result<Act, String> {
         let offset = self.offset.unwrap_or_default();
         let xor = self.xor.unwrap_or_default();
@@ -508,6 +525,8 @@ fn verb_of(act: &Act) -> &'static str {
         Act::Move { .. } => "move",
         Act::FailCall(_, FileCall::Read, _) => "fail-read",
         Act::FailCall(_, FileCall::Open, _) => "fail-open",
+        Act::Resolve(_, Resolution::Works) => "heal-lookup",
+        Act::Resolve(..) => "fail-lookup",
         Act::Release(..) => "release",
         Act::Hold(_) => "hold",
         Act::Deliver(_) => "deliver",
@@ -549,6 +568,9 @@ impl Table {
             Act::SplitVote(nodes) => self.nodes = Some(nodes),
             Act::Disk(node, damage) => self.set_damage(node, damage),
             Act::FailCall(node, _, nth) => self.set_failing_call(node, nth),
+            Act::Resolve(node, resolution) => {
+                (self.node, self.how) = (Some(node), (resolution == Resolution::Timeout).then(|| TIMEOUT.into()));
+            }
             Act::Large(large) => self.set_large(large),
             Act::Operate(task) => self.set_task(task),
             Act::Pull(node, lever) => self.set_lever(node, lever),

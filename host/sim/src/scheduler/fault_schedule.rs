@@ -31,6 +31,8 @@
 //! | `disks` | stalls, failures and lasting damage |
 //! | `requests` | for guests: leadership transfers, membership changes and snapshots |
 //! | `aimed` | for programs: faults that aim at the leader, at a majority or at a moment |
+//! | `long` | for programs: the one long fault of a run |
+//! | `lookups` | for programs: names that do not resolve |
 //! | `changes` | for programs: the tasks of a simulated administrator |
 //! | `levers` | for programs: the actions of their Raft libraries, and sequences of faults that wait for states |
 
@@ -40,6 +42,8 @@ mod changes;
 mod disks;
 mod levers;
 mod links;
+mod long;
+mod lookups;
 mod nodes;
 mod requests;
 mod schedule;
@@ -93,6 +97,8 @@ fn draw_schedule(scenario: &Scenario, seed: u64, damage_seed: u64) -> Schedule<'
         schedule.draw_levers();
         schedule.draw_moves();
         schedule.draw_failing_calls();
+        schedule.draw_long_fault();
+        schedule.draw_failing_lookups();
     }
     schedule
 }
@@ -142,6 +148,12 @@ pub fn onsets(plan: &Plan) -> Onsets {
     for Fault { kind, steps } in schedule.faults() {
         if *kind == FaultKind::Crash {
             onsets.repeated_crashes.extend(steps.clone().skip(1).filter(|index| matches!(act(index), Act::Crash(..))));
+        }
+
+        // A long fault has a second onset for a cluster without a known leader. Only one of the two can run.
+        if *kind == FaultKind::Long {
+            let is_fallback = |index: &usize| schedule.steps()[*index].when.follows();
+            onsets.kinds.entry(*kind).or_default().extend(steps.clone().find(is_fallback));
         }
 
         // In some kinds, the earlier steps only prepare the onset.

@@ -179,7 +179,7 @@ impl Nodes {
         self.nodes[node].has_exited = true;
     }
 
-    pub(super) fn observe_disk_error(&mut self, node: NodeId) {
+    pub(super) fn observe_error(&mut self, node: NodeId) {
         self.nodes[node].had_fault = true;
     }
 

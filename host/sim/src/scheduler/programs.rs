@@ -9,14 +9,18 @@
 //! |---|---|
 //! | `starts` | starts programs, restarts them after an exit, and counts the clients that still run |
 //! | `failpoints` | switches the programs' failpoints on and off, and kills servers there |
+//! | `lookups` | lets the lookups of servers' names fail |
 //! | `replicas` | finds the servers that have not caught up |
 //! | `rushes` | wakes the built-in clients just before faults, and after elections |
+//! | `heal_writes` | writes to the servers that are cut off, just before the network heals |
 //! | `operator` | the simulated administrator, which changes, replaces and upgrades servers |
 //! | `server_control` | passes steps to the next three, which share the state of the servers |
 //! | `levers`, `orders`, `move_queue` | the actions of Raft libraries, requests at chosen servers, and moves |
 
 mod failpoints;
+mod heal_writes;
 mod levers;
+mod lookups;
 mod move_queue;
 mod operator;
 mod orders;
@@ -26,6 +30,7 @@ mod server_control;
 mod starts;
 
 use super::disks::Disks;
+use super::network::Network;
 use super::nodes::Nodes;
 use super::rot_files::RotFiles;
 use super::step_list::{StepId, StepList, StepResult, Targets};
@@ -33,10 +38,13 @@ use super::timeline::Timeline;
 use crate::compat::quirks::Quirks;
 use crate::scheduler::queue::Item;
 use failpoints::Failpoints;
+use heal_writes::HealWrites;
+use lookups::Lookups;
 use operator::{Assignment, Context, Operator};
 use raftbox_event::{Micros, NodeId, Operation, is_server};
 use raftbox_observe::Observed;
-use raftbox_observe::roster::Roster;
+use raftbox_observe::members::NodeSet;
+use raftbox_observe::roster::{Roster, Server};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::step::Act;
 use replicas::Replicas;
@@ -61,9 +69,11 @@ pub(super) fn are_run_in(scenario: &Scenario) -> bool {
 pub(super) struct Programs {
     starts: Starts,
     failpoints: Option<Failpoints>,
+    pub(super) lookups: Lookups,
     replicas: Option<Box<Replicas>>,
     rot_files: Option<Box<RotFiles>>,
     rushes: Option<Rushes>,
+    heal_writes: Option<Box<HealWrites>>,
     operator: Option<Box<Operator>>,
     server_control: Option<Box<ServerControl>>,
     /// Whether the run ends with a *census*: each server reports the resources that it uses.
@@ -80,9 +90,11 @@ impl Programs {
         Self {
             starts: Starts::new(scenario),
             failpoints: Failpoints::new(scenario, seed),
+            lookups: Lookups::default(),
             replicas: Replicas::new(scenario),
             rot_files: RotFiles::new(scenario),
             rushes: Rushes::new(scenario, seed),
+            heal_writes: HealWrites::new(scenario, seed),
             operator: if quirks.has_no_operator { None } else { Operator::new(scenario) },
             server_control: ServerControl::new(scenario, step_list),
             has_census: !quirks.has_no_census,
@@ -101,9 +113,17 @@ impl Programs {
         // Steps at time 0, such as those that set the clocks, come before the programs.
         self.starts.schedule_ready_machines(1, timeline);
         operator::record_first_standings(scenario, timeline);
+        let are_deferred = false;
+        self.aim_requests_at_steps(are_deferred, step_list, timeline);
+    }
+
+    /// Schedules the client's requests that precede steps: those of deferred faults, or all others.
+    fn aim_requests_at_steps(&mut self, are_deferred: bool, step_list: &StepList, timeline: &mut Timeline) {
         if let Some(rushes) = self.rushes() {
-            let are_deferred = false;
             rushes.schedule_before_faults(step_list.timed_acts(are_deferred), timeline);
+        }
+        if let Some(heal_writes) = self.heal_writes_mut() {
+            heal_writes.schedule_before_heals(step_list.timed_acts(are_deferred), timeline);
         }
     }
 
@@ -135,6 +155,9 @@ impl Programs {
         {
             rushes.follow_elections(quantities.elections(), timeline);
         }
+        if let Some(heal_writes) = &mut self.heal_writes {
+            heal_writes.observe(observed.event, timeline);
+        }
         if let Some(operator) = &mut self.operator {
             operator.observe(observed, timeline);
         }
@@ -149,7 +172,7 @@ impl Programs {
             self.starts.observe_exit(at, node, code, nodes, timeline);
         }
 
-        // Healing restarts the servers that have given up after a disk error. A server that got its error just before
+        // Healing restarts the servers that have given up after an error. A server that got its error just before
         // healing can exit only after it. Without a restart, the fault would outlive its window.
         let has_given_up = nodes[node].had_fault && !nodes[node].was_signalled;
         if CAN_RUN && self.is_healed && has_given_up && is_server(node) && !self.starts.restarts_by_itself(node) {
@@ -175,6 +198,31 @@ impl Programs {
         if let Some(rushes) = self.rushes().filter(|_| !self.is_healed) {
             rushes.wake_clients(nodes, timeline);
         }
+    }
+
+    fn heal_writes_mut(&mut self) -> Option<&mut HealWrites> {
+        if CAN_RUN { self.heal_writes.as_deref_mut() } else { None }
+    }
+
+    /// Makes the built-in client write to the members that are cut off, unless a move lets it only read.
+    pub(super) fn write_before_heal(&mut self, nodes: &Nodes, network: &Network, timeline: &mut Timeline) {
+        let members = self.members(nodes);
+        let may_write = !self.is_healed && !self.server_control.as_ref().is_some_and(|control| control.holds_clients());
+        if let Some(heal_writes) = self.heal_writes_mut().filter(|_| may_write) {
+            heal_writes.write(members, nodes, network, timeline);
+        }
+    }
+
+    /// Makes it read the keys of those writes that were acknowledged.
+    pub(super) fn read_after_heal(&mut self, nodes: &Nodes, timeline: &mut Timeline) {
+        let members = self.members(nodes);
+        if let Some(heal_writes) = self.heal_writes_mut() {
+            heal_writes.read(members, nodes, timeline);
+        }
+    }
+
+    fn members(&self, nodes: &Nodes) -> NodeSet {
+        self.roster().those(nodes.servers().collect(), Server::is_member)
     }
 
     // The machines that may boot.
@@ -257,15 +305,13 @@ impl Programs {
         }
     }
 
-    /// Tells the built-in client that the random faults begin, if it waits for that, and plans its rushes for them.
-    pub(super) fn announce_faults(&self, step_list: &StepList, timeline: &mut Timeline) {
+    /// Tells the built-in client that the random faults begin, if it waits for that, and aims its requests at them.
+    pub(super) fn announce_faults(&mut self, step_list: &StepList, timeline: &mut Timeline) {
         if let Some(operator) = self.operator() {
             operator.announce_faults(timeline);
         }
-        if let Some(rushes) = self.rushes() {
-            let are_deferred = true;
-            rushes.schedule_before_faults(step_list.timed_acts(are_deferred), timeline);
-        }
+        let are_deferred = true;
+        self.aim_requests_at_steps(are_deferred, step_list, timeline);
     }
 
     // Levers (actions of a server's Raft library), orders (requests at chosen servers) and moves (sequences of faults).
@@ -302,6 +348,7 @@ impl Programs {
 
     pub(super) fn end_fault_window(&mut self, step_list: &mut StepList, timeline: &mut Timeline) {
         self.is_healed = true;
+        self.lookups.heal(timeline);
         if let Some(operator) = self.operator_mut() {
             operator.end_fault_window(step_list, timeline);
         }

@@ -56,6 +56,10 @@ pub enum Item {
     MoveDeadline,
     /// The built-in clients of programs end their pauses, because a fault is about to happen.
     Rush,
+    /// The built-in client writes to the servers that are cut off, because links are about to heal.
+    HealWrites,
+    /// It reads the keys of those writes that were acknowledged.
+    HealReads,
 }
 
 /// Returns a number for an endpoint, for the key of a random draw.
@@ -95,10 +99,12 @@ impl Item {
             Self::Heal => [10, 0, 0],
             Self::End => [11, 0, 0],
             Self::Release(name, number) => message(12 + (u64::from(number) << 8), name),
-            // Only programs have these three, and only guests have the other items with the tags 6 to 8.
+            // Only programs have these, and only guests have the other items with the tags 6 to 8.
             Self::Poll(at) => [6, 0, at],
             Self::MoveDeadline => [8, 0, 0],
             Self::Rush => [7, 0, 0],
+            Self::HealWrites => [7, 0, 1],
+            Self::HealReads => [7, 0, 2],
         }
     }
 }

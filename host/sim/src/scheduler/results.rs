@@ -11,7 +11,9 @@
 //! are a node's reports of its own state.
 
 use super::Scheduler;
-use raftbox_event::{Cause, Decision, DiskEncounter, Effect, Event, MessageName, Micros, NodeId, SyncedBytes};
+use raftbox_event::{
+    Cause, Decision, DiskEncounter, Effect, Event, FailedLookup, MessageName, Micros, NodeId, SyncedBytes,
+};
 use raftbox_observe::Observed;
 
 impl Scheduler {
@@ -26,6 +28,9 @@ impl Scheduler {
             // Of all notes, only these concern a disk.
             Event::Effect(ref note) if SyncedBytes::of(note).is_some() || DiskEncounter::of(note).is_some() => {
                 return self.observe_less_frequent(observed);
+            }
+            Event::Effect(ref note) if let Some(lookup) = FailedLookup::of(note) => {
+                self.nodes.observe_error(lookup.node)
             }
             Event::Effect(Effect::Note { .. }) | Event::Cause(Cause::Deliver { .. } | Cause::Wake { .. }) => {}
             Event::Effect(Effect::Sent { message, bytes, .. }) => self.observe_send(observed.at, message, bytes.len()),
@@ -92,8 +97,8 @@ impl Scheduler {
             // fault.
             Cause::Signal { node, .. } if !self.programs.is_operator(node) => self.nodes.observe_signal(node),
 
-            Cause::Decide { node, decision: Decision::Failed { .. }, .. } => self.nodes.observe_disk_error(node),
-            Cause::Synced { node, status, .. } if status != 0 => self.nodes.observe_disk_error(node),
+            Cause::Decide { node, decision: Decision::Failed { .. }, .. } => self.nodes.observe_error(node),
+            Cause::Synced { node, status, .. } if status != 0 => self.nodes.observe_error(node),
             Cause::Link { from, to, up } => self.messages.network_mut().set(from, to, up),
 
             Cause::Request { client, operation, attempt, .. } => {
@@ -132,7 +137,7 @@ impl Scheduler {
             Effect::Note { node, .. }
                 if let Some(call) = DiskEncounter::of(effect).and_then(DiskEncounter::failed_call) =>
             {
-                self.nodes.observe_disk_error(node);
+                self.nodes.observe_error(node);
                 self.disks.observe_failed_call(node, call);
             }
 

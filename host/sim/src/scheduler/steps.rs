@@ -116,6 +116,7 @@ impl Scheduler {
             Act::Heal(from, to) => links::heal(from, to, network, timeline)?,
             Act::Partition(groups) => links::partition(groups, network, timeline)?,
             Act::Isolate(target, with) => links::isolate(node(target), *with, nodes.server_count(), network, timeline)?,
+            Act::Resolve(target, resolution) => programs.lookups.set(node(target), *resolution, timeline)?,
 
             // Messages.
             Act::Hold(selection) => messages.hold(selection, step, nodes, timeline)?,

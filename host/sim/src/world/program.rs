@@ -21,8 +21,8 @@ use super::turn::Turn;
 use crate::engine::{Host as _, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_event::{
-    Connection, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, FileCall, FileName, Lever, NAMES_FILE, Order,
-    SyncScope, SyncedBytes, Work, is_client, is_server,
+    Connection, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, FailedLookup, FileCall, FileName, Lever,
+    LookupFailure, NAMES_FILE, Order, SyncScope, SyncedBytes, Work, is_client, is_server,
 };
 use raftbox_observe::census::{self, Census};
 use raftbox_observe::roster::Roster;
@@ -264,6 +264,13 @@ impl Turn {
             });
         }
         fails
+    }
+
+    /// Records as a note that a lookup of another server's name has run into a fault.
+    pub fn note_failed_lookup(&mut self, peer: u32, failure: LookupFailure) {
+        let node = self.node();
+        let (kind, body) = FailedLookup { node, peer, failure }.encode();
+        self.step.effect(&Effect::Note { node, kind, body: &body });
     }
 
     /// Records a *fact* as a note: a line in which the program's Raft library reports a step, such as a vote.

@@ -94,7 +94,7 @@ fn with_sampler<E: Engine<Turn> + 'static, T>(
     let start = || -> RunSeed<'_, Candidate> {
         let engine = create_engine();
         Box::new(move |candidate, seed| {
-            let plan = Plan { scenario: candidate.scenario.clone(), seed, interventions: Vec::new() };
+            let plan = Plan::of_seed(candidate.scenario.clone(), seed);
             let header = Header { plan, ..header.clone() };
             witness::sample(engine.clone()?, &header, &candidate.situation, breach, interrupted)
         })
@@ -115,6 +115,10 @@ pub fn find_situation<E: Engine<Turn> + 'static>(
     let mut situation = Situation::of_seed(scenario, *seed);
     if breach.caveats.contains(&Caveat::PosixNames) {
         situation.names = Some(NameRule::Posix);
+    }
+    // A long fault can have extended the window of this seed. The kept file must have the window that is measured here.
+    if situation.long_lasts.is_some() {
+        situation.duration = Some(scenario.duration);
     }
     let original = Candidate { situation, scenario: scenario.clone() };
 
@@ -178,6 +182,9 @@ fn steps_performed_by<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result
 fn limit_to_witness(witness: &Witness, mut situation: Situation) -> Situation {
     situation.faults.retain(|kind| witness.faults.contains(kind));
     situation.moves = witness.moves.iter().rev().cloned().collect();
+    if !situation.faults.iter().any(|kind| kind == FaultKind::Long.key()) {
+        situation = Situation { long_kind: None, long_at_leader: None, long_lasts: None, ..situation };
+    }
     situation
 }
 
@@ -292,6 +299,10 @@ impl Keeper<'_, '_, '_, '_> {
             quick: allowed.vary,
             client_slowdown: self.scenario.faults.client_slowdown.iter().max().copied(),
             client_rush: None,
+            write_before_heal: false,
+            long_kind: None,
+            long_at_leader: None,
+            long_lasts: None,
             ..original.clone()
         }))
     }

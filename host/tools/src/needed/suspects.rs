@@ -12,7 +12,7 @@ use super::{Candidate, Relevance, Start, TriedFault, try_faults};
 use crate::shrink::{GRACE_PERIOD, WantedViolation, find_violation, materialize_run};
 use raftbox_check::Breach;
 use raftbox_event::units::seconds;
-use raftbox_event::{Micros, NodeId, names};
+use raftbox_event::{Micros, NodeId, Resolution, names};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::{Act, Damage, Step, Target, When};
@@ -79,6 +79,7 @@ fn is_fault(act: &Act) -> bool {
     match *act {
         Act::Crash(..) | Act::Kill(_) | Act::Terminate(_) | Act::Pause(_) | Act::Stall(_) | Act::Fail(_) => true,
         Act::FailCall(..) => true,
+        Act::Resolve(_, resolution) => resolution != Resolution::Works,
         Act::Clock(_, jump, _) => jump.0 != 0,
         Act::Pull(_, lever) => !matches!(lever, raftbox_event::Lever::Resume(_)),
         Act::Disk(_, damage) => {

@@ -13,8 +13,8 @@ use raftbox_abi::client::{self, Reply, Request};
 use raftbox_abi::note::{Body, Role};
 use raftbox_check::programs::KILLED;
 use raftbox_event::{
-    Cause, Change, ClientId, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, Lever, MessageName, Micros,
-    MoveStage, NodeId, Operation, Signal, is_server,
+    Cause, Change, ClientId, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, FailedLookup, Lever,
+    LookupFailure, MessageName, Micros, MoveStage, NodeId, Operation, Signal, is_server,
 };
 use raftbox_observe::Observed;
 use raftbox_scenario::FaultKind;
@@ -77,6 +77,7 @@ happenings! {
         Restore = "disks restored",
         FailedRead = "reads failed",
         FailedOpen = "opens failed",
+        FailedLookup = "lookups failed",
     }
     Actions {
         Leader = "leaders",
@@ -230,6 +231,12 @@ impl Counter {
                 DiskEncounter::FailedOpen => self.add(Happening::FailedOpen),
                 _ => {}
             },
+            // A lookup that times out was counted when it began to wait.
+            Event::Effect(effect)
+                if FailedLookup::of(effect).is_some_and(|it| it.failure != LookupFailure::TimesOut) =>
+            {
+                self.add(Happening::FailedLookup);
+            }
             Event::Effect(Effect::Sync { .. } | Effect::SyncFile { .. }) => self.has_synced = true,
             Event::Effect(Effect::Halted { .. }) => self.add(Happening::Halt),
             Event::Effect(Effect::Trapped { .. }) => self.add(Happening::Trap),

@@ -81,6 +81,7 @@ fn why_harmless(scenario: &Scenario, kind: FaultKind) -> Option<&'static str> {
         FaultKind::Jam => lasts(&faults.jam),
         FaultKind::Stall => lasts(&faults.stall),
         FaultKind::Lag => lasts(&faults.lag),
+        FaultKind::Long => faults.long.as_ref().map(|fault| fault.lasts.high),
         FaultKind::Clog => slows(&faults.clog),
         FaultKind::Swizzle => slows(&faults.swizzle),
         FaultKind::Slow => slows(&faults.slow),
@@ -95,6 +96,8 @@ fn find_obstacle(scenario: &Scenario, kind: FaultKind, interval: Span) -> Option
         "these programs have no request for it; remove it"
     } else if (1..=scenario.nodes).all(|node| scenario.spares(node, kind)) {
         "each program has it in `without`; remove it there, or switch it off in [faults]"
+    } else if kind == FaultKind::Long && !scenario.allows_a_long_fault() {
+        "all of its `kinds` are ruled out; allow one, or switch it off"
     } else if let Some(why) = why_harmless(scenario, kind) {
         why
     } else {

@@ -6,8 +6,8 @@
 
 use super::Absence;
 use super::counter::{Counter, Happening};
-use raftbox_event::Lever;
 use raftbox_event::units::Span;
+use raftbox_event::{Lever, Resolution};
 use raftbox_scenario::step::{Act, Damage, Syncs};
 use raftbox_scenario::{FaultKind, FaultTrait};
 
@@ -28,6 +28,7 @@ impl Counter {
             FaultKind::WriteFails => Happening::FailedWrite,
             FaultKind::ReadFails => Happening::FailedRead,
             FaultKind::OpenFails => Happening::FailedOpen,
+            FaultKind::LookupFails => Happening::FailedLookup,
             FaultKind::Full => Happening::FullDisk,
             FaultKind::Misdirect => Happening::MisdirectedWrite,
             FaultKind::Sites => Happening::FaultPoint,
@@ -91,6 +92,7 @@ impl Counter {
             FaultKind::SyncFails => (has_hit_calls, NO_SYNC_THEN),
             FaultKind::ReadFails => (has_hit_calls, "no server read enough of its files after such a time"),
             FaultKind::OpenFails => (has_hit_calls, "no server opened enough files after such a time"),
+            FaultKind::LookupFails => (has_hit_calls, "no other server looked up that name at such a time"),
             FaultKind::Sites => (has_hit_calls, "no node reached an active fault point"),
             _ => (has_hit_calls, "no node wrote to its disk at such a time"),
         };
@@ -116,6 +118,7 @@ impl Counter {
             Act::Disk(_, Damage::FailWrite) => FaultKind::WriteFails,
             Act::Disk(_, Damage::Misdirect) => FaultKind::Misdirect,
             Act::FailCall(_, call, _) => FaultKind::of_call(*call),
+            Act::Resolve(_, Resolution::NotFound | Resolution::Timeout) => FaultKind::LookupFails,
             _ => return None,
         };
         Some((Absence::Missed, self.idle_kind(kind)?))

@@ -12,8 +12,8 @@
 
 use super::faults::misses_by_index;
 use super::{Absence, Counter, Item, Scope, Topic};
-use raftbox_event::Lever;
 use raftbox_event::units::Span;
+use raftbox_event::{Lever, Resolution};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::step::{Act, Damage, Question, Syncs};
 use raftbox_sim::scheduler::script::{Miss, Origin};
@@ -30,6 +30,7 @@ fn disturbs(act: &Act) -> bool {
             matches!(ask.what, Question::Transfer(_) | Question::Members { .. } | Question::Compact)
         }
         Act::Pull(_, lever) => !matches!(lever, Lever::Resume(_)),
+        Act::Resolve(_, resolution) => *resolution != Resolution::Works,
         _ => true,
     }
 }
@@ -42,7 +43,7 @@ fn is_required(scenario: &Scenario, act: &Act) -> bool {
         Act::Cut(..) | Act::Partition(_) | Act::Isolate(..) | Act::Fail(Syncs::Of(_)) | Act::Stall(Syncs::Of(_)) => {
             true
         }
-        Act::Disk(..) | Act::FailCall(..) | Act::Pull(..) | Act::Move { .. } => disturbs(act),
+        Act::Disk(..) | Act::FailCall(..) | Act::Pull(..) | Act::Resolve(..) | Act::Move { .. } => disturbs(act),
         Act::Request(..) => scenario.has_programs(),
         _ => false,
     }
@@ -52,6 +53,7 @@ fn is_same_verb(one: &Act, other: &Act) -> bool {
     match (one, other) {
         (Act::Disk(_, one), Act::Disk(_, other)) => discriminant(one) == discriminant(other),
         (Act::FailCall(_, one, _), Act::FailCall(_, other, _)) => one == other,
+        (Act::Resolve(_, one), Act::Resolve(_, other)) => one == other,
         (Act::Operate(one), Act::Operate(other)) => discriminant(one) == discriminant(other),
         (Act::Pull(_, one), Act::Pull(_, other)) => discriminant(one) == discriminant(other),
         (Act::Request(_, one, _), Act::Request(_, other, _)) => discriminant(&one.what) == discriminant(&other.what),

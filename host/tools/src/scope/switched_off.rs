@@ -75,6 +75,7 @@ fn effect_of(kind: FaultKind, counter: &Counter) -> (bool, &'static [FaultKind])
         Kind::WriteFails => (has(Happening::FailedWrite), &[]),
         Kind::ReadFails => (has(Happening::FailedRead), &[]),
         Kind::OpenFails => (has(Happening::FailedOpen), &[]),
+        Kind::LookupFails => (has(Happening::FailedLookup), &[]),
         Kind::Full => (has(Happening::FullDisk), &[]),
         Kind::Rot => (has(Happening::Rot), &[]),
         Kind::Misdirect => (has(Happening::MisdirectedWrite), &[]),
@@ -96,6 +97,7 @@ fn effect_of(kind: FaultKind, counter: &Counter) -> (bool, &'static [FaultKind])
                 Kind::Leader,
                 Kind::After,
                 Kind::Moves,
+                Kind::Long,
             ],
         ),
         // Delays have no event, and the remaining kinds consist of those above.

@@ -96,6 +96,7 @@ fn remaining_faults(scenario: &Scenario, delay: Micros) -> Faults {
         client_slowdown,
         client_stretch,
         client_rush,
+        write_before_heal: scenario.faults.write_before_heal && scenario.registers_of(1).is_some(),
         ..Faults::default()
     }
 }

@@ -17,6 +17,9 @@ async fn main() -> Result<()> {
         #[expect(clippy::disallowed_methods, reason = "raftbox orders this thread")]
         std::thread::spawn(|| std::sync::Barrier::new(2).wait());
     }
+    if std::env::args().any(|arg| arg == "--look-up") {
+        tokio::spawn(look_up_peer());
+    }
     let listener = TcpListener::bind("0.0.0.0:6379").await?;
     let mut terminate = signal(SignalKind::terminate())?;
     loop {
@@ -28,6 +31,14 @@ async fn main() -> Result<()> {
     let _idle = FILES.lock().await;
     println!("all writes are complete");
     Ok(())
+}
+
+/// Prints the result of a lookup of S2 once in a second.
+async fn look_up_peer() {
+    loop {
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        println!("{:?}", tokio::net::lookup_host("s2:6379").await.map(Vec::from_iter).map_err(|why| why.to_string()));
+    }
 }
 
 async fn serve(mut stream: TcpStream) -> Result<()> {

@@ -73,9 +73,8 @@ impl<'a> Schedule<'a> {
         let mut occurrences = Vec::new();
         let mut at = self.scenario.faults.from.0;
         for number in 0.. {
-            // The gap is between 0.5 and 1.5 times `every`.
-            let mut draw = Draw::new(self.seed, Concern::Fault, [kind as u64, number, 0]);
-            at += every.0 / 2 + draw.below(every.0 + 1);
+            let (gap, draw) = self.gap_before(kind, number, every);
+            at += gap;
             if at >= self.window_end() {
                 break;
             }
@@ -87,6 +86,12 @@ impl<'a> Schedule<'a> {
         let in_bursts = self.bursts.iter().filter_map(|burst| burst.occurrence(kind, self.seed));
         occurrences.extend(in_bursts.filter(|(at, _)| *at < self.window_end()));
         occurrences
+    }
+
+    /// Draws the time before the fault with this number, which is 0.5 to 1.5 times `every`. Also returns its generator.
+    pub(super) fn gap_before(&self, kind: FaultKind, number: u64, every: Span) -> (Micros, Draw) {
+        let mut draw = Draw::new(self.seed, Concern::Fault, [kind as u64, number, 0]);
+        (every.0 / 2 + draw.below(every.0 + 1), draw)
     }
 
     /// Whether this seed is dense, and `at` is in one of its lulls. Without lulls, its cluster might never commit

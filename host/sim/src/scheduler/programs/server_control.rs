@@ -129,6 +129,11 @@ impl ServerControl {
         None
     }
 
+    /// Whether the built-in client must only read.
+    pub(super) fn holds_clients(&self) -> bool {
+        self.are_clients_held
+    }
+
     /// Tells the built-in client when it must begin or stop to only read. A write could hide the damage of a move.
     fn inform_clients(&mut self, timeline: &mut Timeline) {
         let are_held = self.move_holds_clients || self.moves.has_pending_each_leads();

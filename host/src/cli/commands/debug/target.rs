@@ -98,7 +98,9 @@ fn find_in_cluster<'a>(
 
     // With another seed, this is no longer the run of the last failure.
     let failure = failure.filter(|_| choice.seed.is_none_or(|seed| seed == header.plan.seed));
-    header.plan.seed = choice.seed.unwrap_or(header.plan.seed);
+    if let Some(seed) = choice.seed {
+        header = built.header(seed);
+    }
 
     let has_changed = failure.is_some()
         && last_events::recall(environment).is_some_and(|events| events.head.header.guests != header.guests);

@@ -1,0 +1,3 @@
+module plain-raft
+
+go 1.26
