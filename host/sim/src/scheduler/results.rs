@@ -30,7 +30,7 @@ impl Scheduler {
                 return self.observe_less_frequent(observed);
             }
             Event::Effect(ref note) if let Some(lookup) = FailedLookup::of(note) => {
-                self.nodes.observe_error(lookup.node)
+                self.nodes.observe_error(lookup.node);
             }
             Event::Effect(Effect::Note { .. }) | Event::Cause(Cause::Deliver { .. } | Cause::Wake { .. }) => {}
             Event::Effect(Effect::Sent { message, bytes, .. }) => self.observe_send(observed.at, message, bytes.len()),
