@@ -64,12 +64,14 @@ pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach, lagging: Option<No
     chain.add(faults.map(DescribedIncident::line));
 }
 
-/// Adds the last failed lookup of the lagging server's name by the process that leads now, or by any process that still
-/// runs if no leader is known. That process may never have tried again.
+/// Adds the last failed lookup between the lagging server and the leader, or any other server if no leader is known.
+/// The process that asked must still run, and may never have tried again.
 fn add_failed_lookup(chain: &mut Chain<'_>, lagging: NodeId, leader: Option<NodeId>) {
     let lookup = chain.incidents(EventNumber::FIRST..EventNumber::MAX).rfind(|incident| {
-        incident.topic == Topic::Lookup(lagging)
-            && leader.is_none_or(|leader| leader == incident.node)
+        let Topic::Lookup(peer) = incident.topic else { return false };
+        let ends = [incident.node, peer];
+        ends.contains(&lagging)
+            && leader.is_none_or(|leader| ends.contains(&leader))
             && incident.event_number() >= chain.life_start(incident.node, EventNumber::MAX)
     });
     chain.add_incident(lookup);
