@@ -166,7 +166,7 @@ format_and_licences() {
   cargo fmt --all --check
   rustfmt --check --edition 2024 host/toolchain/rust/{adapter,libc,roots,unix}.rs host/toolchain/rust/*/*.rs host/servers/*/src/main.rs \
     tests/programs/{newest,tokio}/{src,tests}/*.rs tests/programs/{c,rust-assertions,races,debugger/rust,covered/rust}/src/lib.rs tests/programs/c/build.rs \
-    tests/programs/tokio/*adapter/src/lib.rs tests/programs/grpc/rust/build.rs \
+    tests/programs/{tokio/*adapter,promises/rust-adapter}/src/lib.rs tests/programs/grpc/rust/build.rs \
     tests/programs/{engines/rust,debugger/threads}/src/main.rs tests/programs/openraft-tls/*.rs tests/programs/taps/*/src/*.rs benches/bare/src/*.rs \
     tests/fuzz/src/{,bin/}*.rs
   gofmt -l host/toolchain/go host/servers tests/findings tests/programs tests/released | (! grep .)
@@ -212,11 +212,11 @@ program_lints() {
   RUSTC_BOOTSTRAP=1 clippy-driver --edition 2024 --crate-type lib --target wasm32-wasip2 --emit metadata \
     --out-dir target/tools -D warnings host/toolchain/rust/libc.rs
   local lints=(--locked --target-dir target/tmp/plain/lints) name
-  for name in tokio c debugger/rust debugger/threads covered/rust; do
+  for name in tokio c debugger/rust debugger/threads covered/rust promises/rust-adapter; do
     cargo clippy "${lints[@]}" --manifest-path "tests/programs/$name/Cargo.toml" --workspace --all-targets -- -D warnings
   done
   for name in around mappings reported stores replicas ready evidence looking assertions failpoints standard course linux liar deployed own-raft \
-    plain-raft debugger/go debugger/cluster resources covered/go verdicts/{probes,servers,storage,storage/antithesis}; do
+    plain-raft promises debugger/go debugger/cluster resources covered/go verdicts/{probes,servers,storage,storage/antithesis}; do
     go vet -C "tests/programs/$name" ./...
   done
   go vet host/toolchain/go/toolexec.go

@@ -26,6 +26,7 @@
 
 mod account;
 mod built;
+mod built_in_client;
 mod changes;
 pub(crate) mod crates;
 pub(crate) mod guests;

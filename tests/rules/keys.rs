@@ -67,6 +67,8 @@ pub(crate) fn keys(table: &str) -> Vec<Member> {
         "clients" => of("clients", "Clients"),
         "program" => of("program", "Program"),
         "admin" => of("program/client", "Admin"),
+        "batch" => of("program/batch", "BatchRequest"),
+        "setup.requests" => of("program/capture", "SetupRequest"),
         "operator" => of("program/operator", "Operator"),
         "lesson" => of("teaching/file", "File"),
         "beat" => of("teaching/file", "BeatInFile"),

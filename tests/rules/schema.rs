@@ -16,8 +16,9 @@ use std::fs;
 const FILE: &str = "host/schema.json";
 
 /// The type of each table in the code, and its name in the reference.
-const TABLES: [(&str, &str); 13] = [
+const TABLES: [(&str, &str); 15] = [
     ("Admin", "admin"),
+    ("BatchRequest", "batch"),
     ("Clients", "clients"),
     ("Clocks", "clock"),
     ("Disk", "disk"),
@@ -29,6 +30,7 @@ const TABLES: [(&str, &str); 13] = [
     ("NodeDisk", "disk.node"),
     ("Operator", "operator"),
     ("Program", "program"),
+    ("SetupRequest", "setup.requests"),
     ("Version", "version"),
 ];
 

@@ -18,6 +18,7 @@ mod modules;
 mod moves;
 mod plain_raft;
 mod private;
+mod promises;
 mod replicas;
 mod resources;
 mod stores;

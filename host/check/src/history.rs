@@ -22,7 +22,7 @@
 //! | `judgement` | whether a history shows anything, and the result of its check |
 //! | `contrast` | a wrong answer and the possible ones as texts that keep their difference |
 //! | `transactions` | operations on several keys, and their isolation levels |
-//! | `stale` | the reads that a weaker promise allows |
+//! | `promises`, `stale` | weaker promises, and the reads that they allow |
 //! | `scope` | the parts of a history that are judged, and those that are left out |
 
 mod collections;
@@ -37,6 +37,7 @@ mod log_lines;
 mod maps;
 mod pairing;
 mod porcupine;
+pub(crate) mod promises;
 #[cfg(test)]
 mod reader_tests;
 pub mod recorder;
@@ -88,6 +89,11 @@ impl Operation {
             Call::Transaction(steps) => steps.iter().all(|(_, call)| *call == Call::Get),
             call => *call == Call::Get,
         }
+    }
+
+    /// Whether it is a listing that has named its key. That is stored as a failed swap from nothing, to an empty value.
+    fn is_listing(&self) -> bool {
+        matches!((&self.call, &self.answered), (Call::CompareAndSet(None, new), Some((_, Answer::Swapped(false)))) if new.is_empty())
     }
 
     /// The time of its answer, or `u64::MAX` if it has none.

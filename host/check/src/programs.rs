@@ -426,6 +426,9 @@ impl Programs {
         exits.observe(observed, node, &run, excuses);
 
         match observed.event {
+            Event::Cause(Cause::Clock { jump, ppm, .. }) if *jump != 0 || *ppm != 0 => {
+                self.history.record_clock_fault()
+            }
             Event::Effect(Effect::Printed { line, .. }) => {
                 let line = String::from_utf8_lossy(line);
                 if is_server(node) && progress_report.is_none() && role_report.is_none() {

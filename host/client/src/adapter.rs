@@ -6,7 +6,7 @@
 //! A broken adapter proves nothing about the servers. So if it ends, does not start or hangs, the client reports a
 //! mistake and exits with 0. The run then has no result.
 
-use crate::operation::{Operation, Reply};
+use crate::operation::Reply;
 use crate::{Config, POLL_INTERVAL, RunInfo, report};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_programs::Ending;
@@ -84,7 +84,7 @@ fn give_up(process: &mut NativeProcess, mistake: String) -> SyscallError {
 /// after the faults, either. That is sooner than any checker demands a success.
 pub(crate) struct Watchdog {
     started_at: Nanos,
-    last_success_by_function: BTreeMap<&'static str, Nanos>,
+    last_success_by_function: BTreeMap<String, Nanos>,
 }
 
 impl Watchdog {
@@ -97,16 +97,15 @@ impl Watchdog {
         &mut self,
         process: &mut NativeProcess,
         run_info: &RunInfo,
-        operation: Operation,
+        function: &str,
         result: &SyscallResult<(Reply, String)>,
         deadline: Nanos,
     ) -> SyscallResult {
         let now = process.now();
-        let function = operation.name();
-        let last_success = self.last_success_by_function.entry(function).or_insert(self.started_at);
+        let last_success = self.last_success_by_function.entry(function.to_owned()).or_insert(self.started_at);
 
         match result {
-            Ok((Reply::Value(_) | Reply::Done | Reply::Mismatch, _)) => *last_success = now,
+            Ok((Reply::Value(_) | Reply::Values(_) | Reply::Done | Reply::Mismatch, _)) => *last_success = now,
             Err(SyscallError::Failed(Errno::Again))
                 if now >= deadline && now - *last_success >= run_info.settle / 2 =>
             {

@@ -7,7 +7,7 @@
 //! | set | add (`Write`) | read all elements (`Read`) |
 //! | log | append (`Write`) | read all elements (`Read`) |
 //! | queue | enqueue (`Write`) | dequeue (`Read`) |
-//! | lock | acquire (`Acquire`) | release (`Cas`) |
+//! | lock | acquire (`Acquire`) | release (`Release`) |
 //!
 //! Each element, and each owner of the lock, is a number that occurs only once.
 //!
@@ -18,7 +18,7 @@ use crate::elements::{ELEMENT_OFFSET, ElementParser, candidates};
 use crate::lock::Lock;
 use crate::operation::{Action, Operation, Reply};
 use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
-use crate::{Config, NUMBERS_PER_CLIENT, RunInfo};
+use crate::{Config, NUMBERS_PER_CLIENT, Protocol, RunInfo};
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use raftbox_scenario::Workload;
 use serde_json::{Value, json};
@@ -27,6 +27,8 @@ use serde_json::{Value, json};
 const LARGE_AFTER_OPERATIONS: u64 = 200;
 /// One insert and one retrieve.
 const FINAL_STEPS: u32 = 2;
+/// A subscription during the faults lasts this many timeouts, so that it outlasts a change of the leader.
+const SUBSCRIPTION_TIMEOUTS: u64 = 4;
 
 /// The results of one of the two operations.
 struct Tally {
@@ -66,6 +68,8 @@ pub(crate) struct Collections {
     client_count: u64,
     /// False only in saved runs of old releases, which check less.
     is_strict: bool,
+    /// Whether the user's adapter reads the log as a subscription.
+    subscribes: bool,
 
     /// All elements of this client are greater than this number.
     base_number: u64,
@@ -100,6 +104,7 @@ impl Collections {
             rng: RandomStream::new(seed, Purpose::Program),
             client_count: run_info.clients,
             is_strict: config.dialect.is_strict(),
+            subscribes: matches!(config.protocol, Protocol::Adapter(calls) if calls.subscribes),
             base_number,
             last_number: base_number,
             lock: Lock::default(),
@@ -170,7 +175,7 @@ impl Collections {
         }
 
         // Unlike other reads, a dequeue changes the collection.
-        let can_have_effect = operation.action != Action::Read || is_queue;
+        let can_have_effect = !operation.action.is_read() || is_queue;
         let kind = match reply {
             Reply::Done => Completion::Ok,
             Reply::Unknown | Reply::Value(_) if can_have_effect => Completion::Info,
@@ -182,7 +187,7 @@ impl Collections {
 }
 
 fn is_retrieve(action: Action) -> bool {
-    matches!(action, Action::Read | Action::Cas(..))
+    matches!(action, Action::Read | Action::Subscribe | Action::Release(_))
 }
 
 impl Generator for Collections {
@@ -204,6 +209,14 @@ impl Generator for Collections {
         usual * (1 + self.operation_count() / LARGE_AFTER_OPERATIONS)
     }
 
+    fn widen_read(&mut self, read: Operation) -> Operation {
+        if self.subscribes { Operation { action: Action::Subscribe, ..read } } else { read }
+    }
+
+    fn timeout(&mut self, operation: Operation, _is_healed: bool, usual: Nanos) -> Nanos {
+        if operation.action == Action::Subscribe { usual.saturating_mul(SUBSCRIPTION_TIMEOUTS) } else { usual }
+    }
+
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
         self.last_number += 1;
         let action = if self.kind == Workload::Lock {
@@ -219,14 +232,9 @@ impl Generator for Collections {
         (Operation { key: 0, action }, final_step)
     }
 
-    fn name_and_argument(&self, Operation { action, .. }: Operation) -> (&'static str, Value) {
-        let name = if is_retrieve(action) { self.retrieves.name } else { self.inserts.name };
-        let argument = match action {
-            Action::Read | Action::Delete => Value::Null,
-            Action::Write(element) => json!(element),
-            Action::Acquire(owner) | Action::Cas(owner, _) => json!(owner),
-        };
-        (name, argument)
+    fn name_and_argument(&self, operation: Operation) -> (&'static str, Value) {
+        let name = if is_retrieve(operation.action) { self.retrieves.name } else { self.inserts.name };
+        (name, operation.value())
     }
 
     fn complete(&mut self, operation: Operation, final_step: Option<u32>, reply: &Reply, text: &str) -> Outcome {

@@ -11,6 +11,16 @@
 pub(crate) mod v0_1_2;
 
 use raftbox_programs::compat::Version;
+use raftbox_scenario::SetupRequest;
+use serde::{Deserialize, Deserializer};
+
+/// Reads the requests of the setup. Up to release 0.1.7, a configuration has one request as a text.
+pub(crate) fn setup_requests<'de, D: Deserializer<'de>>(stored: D) -> Result<Vec<SetupRequest>, D::Error> {
+    match serde_json::Value::deserialize(stored)? {
+        serde_json::Value::String(request) => Ok(vec![SetupRequest::plain(request)]),
+        list => serde_json::from_value(list).map_err(serde::de::Error::custom),
+    }
+}
 
 /// The old behaviours of the client that a saved run needs. A new run has none, which is the default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

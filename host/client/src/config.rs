@@ -11,7 +11,7 @@ use crate::{REPLY_BYTES_MAX, adapter};
 use raftbox_event::NodeId;
 use raftbox_observe::client_line::UnsentOperations;
 use raftbox_programs::native::Nanos;
-use raftbox_scenario::Workload;
+use raftbox_scenario::{SetupRequest, Workload};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -57,9 +57,15 @@ pub struct Config {
     /// The request that lists the members. The *operator*, a simulated administrator, sends it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub list: Option<String>,
-    /// The request that forms the cluster, instead of a workload.
+    /// The requests that form the cluster, instead of a workload.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "crate::compat::setup_requests")]
+    pub setup: Vec<SetupRequest>,
+    /// The settings of the setup, if some of its requests must follow each restart of a server.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub setup: Option<String>,
+    pub after_restart: Option<Box<Self>>,
+    /// The time for which the servers grant a lock that expires, in nanoseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lease: Option<u64>,
     /// Whether a read may return an old value.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stale_reads: bool,
@@ -75,7 +81,8 @@ impl Config {
     /// Reverses [`Self::encode`]. Returns `None` for other bytes, and for settings with which no client can run.
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let config: Self = serde_json::from_slice(bytes.strip_prefix(MAGIC)?).ok()?;
-        if config.keys == 0 || config.padding > REPLY_BYTES_MAX as u64 {
+        let has_too_many_keys = config.keys > u32::BITS && !config.dialect.batches.is_empty();
+        if config.keys == 0 || has_too_many_keys || config.padding > REPLY_BYTES_MAX as u64 {
             return None;
         }
         Some(config)
@@ -92,10 +99,19 @@ impl Config {
         if self.protocol.is_adapter() { adapter::ADDRESS } else { (server_ip, self.port_of(server)) }
     }
 
-    /// Returns the time for which a worker waits for a reply.
+    /// Returns the time for which a worker usually waits for a reply.
     pub(crate) fn worker_timeout(&self) -> Nanos {
-        let grace = if self.protocol.is_adapter() { adapter::GRACE } else { Nanos::ZERO };
-        Nanos::new(self.timeout).saturating_add(grace)
+        Nanos::new(self.timeout).saturating_add(self.grace())
+    }
+
+    /// Returns the time for which a worker still waits after the timeout of an operation.
+    pub(crate) fn grace(&self) -> Nanos {
+        if self.protocol.is_adapter() { adapter::GRACE } else { Nanos::ZERO }
+    }
+
+    /// Returns the number of keys that reads can return. A collection has only one.
+    pub(crate) fn readable_keys(&self) -> u32 {
+        if self.kind == Workload::Register { self.keys } else { 1 }
     }
 
     /// Whether the client tests if the servers know the protocol's default request to delete a key.

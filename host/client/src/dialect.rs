@@ -12,10 +12,12 @@
 
 use crate::compat::Quirks;
 use crate::operation::{Action, Reply};
+use crate::place::{self, Parts, Place};
 use crate::reply_heuristics;
+use raftbox_observe::setup_state::Captured;
 use raftbox_scenario::placeholder::{self, REQUEST_IDS};
+use raftbox_scenario::{BatchKind, BatchRequest};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// The ways in which servers differ from the usual form of their protocol.
@@ -37,6 +39,18 @@ pub struct Dialect {
     /// The request to delete a key, if it is not the default one. With an empty one, the client never deletes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub delete: Option<String>,
+    /// The request to renew the lease of a lock. That of an adapter is only a name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub renew: Option<String>,
+    /// The requests for several keys. Those of an adapter are empty.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub batches: BTreeMap<BatchKind, BatchRequest>,
+    /// The places of the fields that pass from a read to a compare-and-set, or from an acquisition to its owner.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub capture: BTreeMap<String, String>,
+    /// The placeholders that the requests of the setup capture, with their braces.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub setup_placeholders: Vec<String>,
     /// The old behaviours that a saved run needs. The client sets them when it starts.
     #[serde(skip)]
     pub quirks: Quirks,
@@ -49,6 +63,8 @@ pub(crate) struct Envelope<'a> {
     /// The values of the placeholders `{client}` and `{id}`, by which servers can detect a repeated request. Only the
     /// operations of the history have them.
     pub(crate) ids: Option<[u64; 2]>,
+    /// The fields of earlier replies that this request can use.
+    pub(crate) captured: &'a Captured,
     pub(crate) dialect: &'a Dialect,
 }
 
@@ -58,24 +74,31 @@ impl Envelope<'_> {
         !self.dialect.quirks.basic_placeholders
     }
 
-    /// Replaces the placeholders of the ids in a text, and removes the backslashes that escape other braces.
+    /// Replaces the placeholders of the captured fields and the ids in a text, and removes the backslashes that escape
+    /// other braces.
     pub(crate) fn fill(self, text: &str) -> String {
         if !self.has_placeholders() {
             return text.to_owned();
         }
+        let mut text = text.to_owned();
+        for (name, field) in self.captured {
+            text = placeholder::replace(&text, &format!("{{{name}}}"), field);
+        }
         match self.ids {
-            Some(ids) => placeholder::fill(text, REQUEST_IDS, ids),
-            None => placeholder::unescape(text),
+            Some(ids) => placeholder::fill(&text, REQUEST_IDS, ids),
+            None => placeholder::unescape(&text),
         }
     }
 
-    /// Returns the user's headers, except those that need an id which this request lacks.
+    /// Returns the user's headers, except those that need an id or a captured field which this request lacks.
     pub(crate) fn headers(self) -> BTreeMap<String, String> {
         let mut headers = BTreeMap::new();
         for (name, template) in &self.dialect.headers {
             let value = self.fill(template);
             let lacks_id = self.has_placeholders() && REQUEST_IDS.iter().any(|id| value.contains(id));
-            if !lacks_id {
+            let of_client = self.dialect.capture.keys().any(|name| value.contains(&format!("{{{name}}}")));
+            let of_setup = self.dialect.setup_placeholders.iter().any(|name| value.contains(name));
+            if !lacks_id && !of_client && !of_setup {
                 headers.insert(name.clone(), value);
             }
         }
@@ -144,20 +167,12 @@ impl Dialect {
         }
     }
 
-    /// Returns the value in the body that answers a read, or `None` if the key has none.
-    pub(crate) fn value(&self, key: &str, body: &str) -> Option<String> {
-        let text = if let Some(path) = &self.answer
-            && let Ok(json) = serde_json::from_str::<Value>(body)
-        {
-            let json_pointer = format!("/{}", placeholder::unescape(path).replace('.', "/").replace("{key}", key));
-            match json.pointer(&json_pointer)? {
-                Value::String(text) => text.clone(),
-                other => other.to_string(),
-            }
-        } else {
-            body.trim().trim_matches('"').to_owned()
-        };
-        if text.is_empty() || text == "null" { None } else { Some(text) }
+    /// Returns the value in the reply to a read, or `None` if the key has none.
+    pub(crate) fn value(&self, key: &str, reply: Parts<'_>) -> Option<String> {
+        match &self.answer {
+            Some(answer) => Place::new(answer, key).find(reply),
+            None => place::whole_body(reply.body),
+        }
     }
 }
 

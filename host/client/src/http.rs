@@ -2,7 +2,7 @@
 
 mod response;
 
-pub(crate) use response::{Invalid, response, take_chunks};
+pub(crate) use response::{Invalid, header, response, take_chunks};
 
 use crate::dialect::Envelope;
 

@@ -18,22 +18,23 @@
 //! | file | contents |
 //! |---|---|
 //! | `config`, `run_info` | the settings from the user's cluster file, and the simulator's facts about the run |
-//! | `workload`, `registers`, `collections` | the choice of operations, and the meaning of their replies |
+//! | `workload`, `registers`, `collections`, `leases` | the choice of operations, and the meaning of their replies |
 //! | `worker`, `readers` | the connections that send them, and those that read at one server each |
 //! | `orders`, `traps` | operations that a scenario asks for, and those that reveal a write applied twice |
 //! | `elements`, `lock` | the elements in a reply, and the owners of a lock |
-//! | `operation` | operations and the meanings of replies, in any protocol |
-//! | `dialect` | the user's additions to a protocol |
+//! | `operation`, `batch` | operations and the meanings of replies, in any protocol |
+//! | `dialect`, `place` | the user's additions to a protocol, and the places of fields in its replies |
 //! | `reply_heuristics` | replies whose text contradicts their status |
 //! | `protocol`, `http` | requests and replies as bytes |
 //! | `adapter` | the user's functions, which reach servers with any other API |
 //! | `background`, `rpc` | requests outside the history: administration, and the state of each server |
-//! | `operator` | one request of the operator or of `[setup]`, instead of a workload |
+//! | `operator`, `setup` | one request of the operator, or those of `[setup]`, instead of a workload |
 //! | `etcd` | revisions, watches and transactions |
 //! | `compat` | all that only the saved runs of earlier releases need |
 
 mod adapter;
 mod background;
+mod batch;
 mod collections;
 mod compat;
 mod config;
@@ -41,16 +42,19 @@ mod dialect;
 mod elements;
 mod etcd;
 mod http;
+mod leases;
 mod lock;
 mod operation;
 mod operator;
 mod orders;
+mod place;
 mod protocol;
 mod readers;
 mod registers;
 mod reply_heuristics;
 mod rpc;
 mod run_info;
+mod setup;
 #[cfg(test)]
 mod tests;
 mod traps;
@@ -67,8 +71,10 @@ use background::BackgroundRequests;
 use collections::Collections;
 use compat::v0_1_2::PlainRegisters;
 use etcd::Etcd;
+use leases::Leases;
 use orders::OpenOrder;
 use raftbox_observe::client_line::{ClientLine, REPLIES};
+use raftbox_observe::setup_state::Captured;
 use raftbox_programs::native::{
     Errno, Nanos, NativeBoot, NativeExecution, NativeProcess, NativeProgram, START, SyscallError, SyscallResult,
 };
@@ -78,6 +84,7 @@ use readers::{ReadState, Readers};
 use registers::Registers;
 use reply_heuristics::SuccessForms;
 use run_info::RunInfo;
+use setup::Restarts;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use worker::{Task, Worker};
@@ -138,7 +145,7 @@ fn ending_of(error: SyscallError) -> Ending {
     }
 }
 
-/// Runs a client to its end, in one of three roles: the operator's request, the request of `[setup]`, or a workload.
+/// Runs a client to its end, in one of three roles: the operator's request, the requests of `[setup]`, or a workload.
 async fn run_client(mut config: Config, mut run_info: RunInfo, process: &mut NativeProcess) -> SyscallResult {
     let mut seed_bytes = [0; 8];
     process.fill_random(&mut seed_bytes);
@@ -149,15 +156,16 @@ async fn run_client(mut config: Config, mut run_info: RunInfo, process: &mut Nat
     }
 
     // The operator can reach each server. The other roles use only the configured ones.
+    let restarts = config.after_restart.take().map(|setup| Restarts::new(*setup, run_info.servers.clone()));
     if !config.servers.is_empty() {
         run_info.servers.retain(|server| config.servers.contains(&server.node));
     }
-    if let Some(request) = &config.setup {
-        return operator::set_up(process, &config, &run_info, request).await;
+    if !config.setup.is_empty() {
+        return setup::run(process, &config, &run_info).await;
     }
 
     config.admin.retain(|(request, _)| run_info.enabled_admin_requests.contains(request));
-    Client::new(config, run_info, process, seed).run().await
+    Client { restarts, ..Client::new(config, run_info, process, seed) }.run().await
 }
 
 /// A read of one key at one server after the faults, which shows whether that server has caught up.
@@ -177,6 +185,10 @@ struct Client<'a> {
     /// The timing of the *readers*: extra workers that only read, at one server each.
     readers: Readers,
     background: BackgroundRequests,
+    /// Repeats requests of the setup after each restart of a server, if it has such.
+    restarts: Option<Restarts>,
+    /// The fields of replies that belong to a value or to the owner of a lock, by its number.
+    captured: BTreeMap<u64, Captured>,
     /// The extra checks for the protocol of etcd.
     etcd: Option<Etcd>,
     /// Watches the user's adapter, if the client has one.
@@ -197,6 +209,8 @@ struct Client<'a> {
     success_forms: SuccessForms,
     /// A message about a reply that the client has not understood, with the remedy.
     unclear_reply: Option<String>,
+    /// A message about a reply that lacks a field of `capture`.
+    capture_error: Option<String>,
     /// The reason of the last failure.
     last_error: String,
     /// The reason of the last failure at each server, since the faults have ended.
@@ -207,20 +221,20 @@ impl<'a> Client<'a> {
     fn new(config: Config, run_info: RunInfo, process: &'a mut NativeProcess, seed: u64) -> Self {
         let mut audit_reads = Vec::new();
         if config.stale_reads {
-            for key in (0..config.keys).rev() {
+            for key in (0..config.readable_keys()).rev() {
                 audit_reads.extend((0..run_info.servers.len()).map(|server_index| AuditRead { key, server_index }));
             }
         }
 
-        // A collection has only one key.
-        let key_count = if config.kind == Workload::Register { config.keys } else { 1 };
         let checks_etcd = matches!(config.protocol, Protocol::Etcd)
             && config.kind != Workload::None
             && !config.dialect.quirks.plain_workload;
 
         Self {
             workload: new_workload(&config, &run_info, seed),
-            readers: Readers::new(seed, key_count),
+            readers: Readers::new(seed, config.readable_keys()),
+            restarts: None,
+            captured: BTreeMap::new(),
             background: BackgroundRequests::new(&config, &run_info, seed, process.now()),
             etcd: if checks_etcd { Some(Etcd::new(&config, &run_info, seed)) } else { None },
             watchdog: config.protocol.is_adapter().then(|| Watchdog::new(process.now())),
@@ -232,6 +246,7 @@ impl<'a> Client<'a> {
             last_success_at: process.now(),
             success_forms: SuccessForms::default(),
             unclear_reply: None,
+            capture_error: None,
             last_error: "no server answered".into(),
             errors_by_server: BTreeMap::new(),
             config,
@@ -251,6 +266,9 @@ impl<'a> Client<'a> {
         let mut idle_since = None;
 
         loop {
+            if let Some(restarts) = &mut self.restarts {
+                restarts.advance(self.process, &self.run_info)?;
+            }
             self.take_orders(&mut workers)?;
             self.advance_workers(&mut workers)?;
             workers.retain(|worker| !worker.is_finished());
@@ -380,6 +398,9 @@ impl<'a> Client<'a> {
         if let Some(etcd) = &self.etcd {
             wakeup = wakeup.min(etcd.next_wakeup());
         }
+        if let Some(restarts) = &self.restarts {
+            wakeup = wakeup.min(restarts.next_wakeup(now));
+        }
 
         // A client without workers becomes idle when the cluster heals.
         let healed_at = START + self.run_info.heals_after;
@@ -440,7 +461,8 @@ impl<'a> Client<'a> {
         }
 
         // A reply that the client has not understood can be the reason why it is not done.
-        let inconclusive_reason = self.unclear_reply.take().or_else(|| self.workload.inconclusive_reason());
+        let inconclusive_reason =
+            self.unclear_reply.take().or(self.capture_error.take()).or_else(|| self.workload.inconclusive_reason());
         let has_failed = has_workload && !self.workload.is_done() && inconclusive_reason.is_none();
         if let Some(why) = inconclusive_reason.or_else(|| self.background.config_error()) {
             report(self.process, &ClientLine::Undecided { property: REPLIES, why })?;
@@ -461,6 +483,9 @@ impl<'a> Client<'a> {
         if let Some(error) = self.success_forms.config_error() {
             return Some(error);
         }
+        if self.captured.is_empty() && self.capture_error.is_some() {
+            return self.capture_error.clone();
+        }
         if self.config.kind != Workload::None
             && let Some(error) = self.workload.config_error(&self.last_error)
         {
@@ -480,6 +505,8 @@ impl<'a> Client<'a> {
             }
         }
 
+        errors.extend(self.restarts.iter().flat_map(Restarts::refusals));
+
         let errors = errors.join("; ");
         let operation = self.workload.awaited_operation();
         let message = format!("no {operation} succeeds at the end, without any fault; last error: {errors}");
@@ -498,6 +525,9 @@ fn new_workload(config: &Config, run_info: &RunInfo, seed: u64) -> Box<dyn Gener
             // A client has load spikes under the same conditions as readers.
             let has_load_spikes = config.has_readers(run_info.servers.len());
             Box::new(Registers::new(config, seed, run_info.first_number()).with_load_spikes(has_load_spikes))
+        }
+        Workload::Lock if let Some(lease) = config.lease => {
+            Box::new(Leases::new(config, Nanos::new(lease), run_info, seed))
         }
         _ => Box::new(Collections::new(config, run_info, seed)),
     }

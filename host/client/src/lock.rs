@@ -1,8 +1,8 @@
 //! Chooses the operations of the workload for a lock, and tracks who may hold it. `collections` calls it.
 //!
-//! Each attempt to acquire the lock uses a new number as the lock's owner. A release is a compare-and-set that expects
-//! an owner. If an acquisition times out, it can still take effect at any later time. So the client keeps a list of all
-//! possible owners.
+//! Each attempt to acquire the lock uses a new number as the lock's owner. A release names an
+//! owner too. If an acquisition times out, it can still take effect at any later time. So the client keeps a list of
+//! all possible owners.
 //!
 //! After the faults, the lock must not be stuck. The client releases it for the possible owners in turn, until it
 //! acquires it once more. It then releases it for the last time, so that other clients can finish too:
@@ -53,7 +53,7 @@ impl Lock {
             return Action::Acquire(unused_owner);
         }
         let owner = self.choose_owner_to_release(rng, is_final);
-        Action::Cas(owner, owner)
+        Action::Release(owner)
     }
 
     fn choose_owner_to_release(&mut self, rng: &mut RandomStream, is_final: bool) -> u64 {
@@ -92,11 +92,11 @@ impl Lock {
             }
             // A mismatch says that this owner does not hold the lock now. During the faults, an unconfirmed acquisition
             // can still arrive later, so its owner stays.
-            (Action::Cas(number, _), Reply::Done | Reply::Mismatch) => {
+            (Action::Release(number), Reply::Done | Reply::Mismatch) => {
                 let is_conclusive = has_final_owner || *reply == Reply::Done;
                 self.owners.retain(|owner| owner.number != number || !(owner.is_confirmed || is_conclusive));
             }
-            (Action::Cas(..), Reply::Rejected) if has_final_owner => self.rejections += 1,
+            (Action::Release(_), Reply::Rejected) if has_final_owner => self.rejections += 1,
             _ => {}
         }
     }
@@ -165,7 +165,7 @@ mod tests {
                 let action = lock.next(&mut rng, step, is_final);
                 let old_holder = holder;
                 holder = match action {
-                    Action::Cas(owner, _) => holder.filter(|holder| *holder != owner),
+                    Action::Release(owner) => holder.filter(|holder| *holder != owner),
                     _ => holder.or(Some(step)),
                 };
                 workers[worker] = Some(InFlight { action, has_succeeded: holder != old_holder, is_final });

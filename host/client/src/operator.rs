@@ -1,20 +1,16 @@
 //! Runs the built-in client like `curl`: it sends one request, prints the reply, and exits with 0 if that is a success.
 //!
-//! Two simulated machines use the client in this way, instead of running a workload:
-//!
-//! - The *operator*, a simulated administrator, adds and removes members. The scheduler starts the client with
-//!   arguments such as `S2` and `POST /join?id=4`.
-//! - `[setup]` in the user's cluster file has a request that forms the cluster at the start of a run.
-//!
-//! Neither has a timeout here, because the scheduler ends the process if it takes too long.
+//! The *operator*, a simulated administrator, adds and removes members in this way. The scheduler starts the client
+//! with arguments such as `S2` and `POST /join?id=4`. It has no timeout here, because the scheduler ends the process if
+//! it takes too long.
 
 use crate::rpc::{Cut, Rpc};
-use crate::{Config, POLL_INTERVAL, RunInfo};
+use crate::{Config, RunInfo};
 use raftbox_observe::host_line::MachineLimit;
 use raftbox_programs::native::{Host, NEVER, NativeProcess, SyscallError, SyscallResult};
 use raftbox_scenario::placeholder::{PEER, replace, unescape};
 
-const EXIT_REQUEST_FAILED: u32 = 1;
+pub(crate) const EXIT_REQUEST_FAILED: u32 = 1;
 const EXIT_WRONG_ARGUMENTS: u32 = 2;
 
 /// Sends a request of the operator. `arguments` has the name of a server, and the request.
@@ -39,31 +35,8 @@ pub(crate) async fn send(
     if succeeds { Ok(()) } else { Err(SyscallError::Exit(EXIT_REQUEST_FAILED)) }
 }
 
-/// Sends the request of `[setup]` to the first server, and retries while the connection is refused. Any other failure
-/// is final, because the request may not be safe to repeat.
-pub(crate) async fn set_up(
-    process: &mut NativeProcess,
-    config: &Config,
-    run_info: &RunInfo,
-    request: &str,
-) -> SyscallResult {
-    let config = Config { timeout: u64::MAX, ..config.clone() };
-    let is_member_list = false;
-    loop {
-        let (call, succeeds) = call_and_print(process, &config, run_info.servers[0], request, is_member_list).await?;
-        if succeeds {
-            return Ok(());
-        }
-        if !call.was_refused() {
-            return Err(SyscallError::Exit(EXIT_REQUEST_FAILED));
-        }
-        call.close(process);
-        process.yield_to_cluster(process.now() + POLL_INTERVAL).await?;
-    }
-}
-
 /// Sends a request, waits for the reply, and prints it. Returns the call, and whether it has succeeded.
-async fn call_and_print(
+pub(crate) async fn call_and_print(
     process: &mut NativeProcess,
     config: &Config,
     server: Host,

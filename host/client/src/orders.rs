@@ -77,7 +77,7 @@ fn describe_answer(access: Access, reply: &Reply, was_sent: bool) -> &str {
         (Reply::Value(Some(text)), _) => text.trim_end_matches('x'),
         (Reply::Value(None), _) => "nothing",
         (Reply::Done, Access::Cas(..)) => "swapped",
-        (Reply::Done, _) => "done",
+        (Reply::Done | Reply::Values(_), _) => "done",
         (Reply::Mismatch, _) => "not swapped",
         (Reply::Unknown | Reply::Unclear, _) if was_sent => "unknown",
         (Reply::Rejected | Reply::Unknown | Reply::Unclear, _) => "refused",

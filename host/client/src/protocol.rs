@@ -14,20 +14,26 @@
 //! | file | contents |
 //! |---|---|
 //! | `adapter` | the calls of the user's adapter, and its replies |
+//! | `template`, `batch` | the user's requests for one key, and for several |
 //! | `etcd_json` | the fixed requests and replies of etcd |
 //! | `redis` | the wire format of Redis |
 
 mod adapter;
+mod batch;
 mod etcd_json;
 mod redis;
+mod template;
 
 pub use adapter::Calls;
 
+use crate::batch::Batch;
 use crate::dialect::{Dialect, Envelope};
 use crate::operation::{Action, Operation, Reply, excerpt};
+use crate::place::Parts;
 use crate::{http, reply_heuristics};
-use raftbox_scenario::placeholder;
+use raftbox_scenario::{BatchKind, ITEMS};
 use serde::{Deserialize, Serialize};
+use template::allows_padding;
 
 /// The most bytes that follow the number in a value. Such a value covers several sectors and packets.
 const PADDING: u64 = 2_000;
@@ -67,9 +73,13 @@ impl Protocol {
     ///
     /// A value in a path, or a bare number in JSON, has none.
     #[must_use]
-    pub fn padding(&self) -> u64 {
+    pub fn padding(&self, dialect: &Dialect) -> u64 {
         let Self::Http(_, write, cas) = self else { return PADDING };
-        if allows_padding(write) && cas.as_deref().is_none_or(allows_padding) { PADDING } else { 0 }
+        let write_many = dialect.batches.get(&BatchKind::WriteMany);
+        let write_many =
+            write_many.map(|batch| batch.request.replace(ITEMS, batch.item.as_deref().unwrap_or_default()));
+        let mut templates = [write].into_iter().chain(cas).chain(&write_many);
+        if templates.all(|template| allows_padding(template)) { PADDING } else { 0 }
     }
 
     /// Returns the request for an operation. `value_text` turns the number of a value into the text to store.
@@ -87,26 +97,28 @@ impl Protocol {
             return http::request("POST", path, &body.to_string(), envelope);
         };
 
+        let dialect = envelope.dialect;
         let template = match operation.action {
-            Action::Read => read.as_str(),
+            Action::Read | Action::Subscribe => read.as_str(),
             Action::Write(_) | Action::Acquire(_) => write.as_str(),
-            Action::Cas(..) => cas.as_deref().unwrap_or_default(),
+            Action::Cas(..) | Action::Release(_) => cas.as_deref().unwrap_or_default(),
+            Action::Renew(_) => dialect.renew.as_deref().unwrap_or_default(),
             // The default is for Redis. With HTTP, the client deletes only if the user gives a template.
-            Action::Delete => envelope.dialect.delete.as_deref().unwrap_or("DEL {key}"),
+            Action::Delete => dialect.delete.as_deref().unwrap_or("DEL {key}"),
+            Action::Batch(batch) => {
+                let separator = if let Self::Redis(..) = self { " " } else { "," };
+                let request = batch::request(&dialect.batches[&batch.kind], separator, batch, value_text);
+                return self.encode(&request, envelope);
+            }
         };
 
-        // A placeholder for which the operation has no value becomes 0.
-        let (old, new) = match operation.action {
-            Action::Read | Action::Delete => (0, 0),
-            Action::Write(new) | Action::Acquire(new) => (0, new),
-            Action::Cas(old, new) => (old, new),
-        };
+        let (old, new) = operation.action.old_and_new();
         let mut request = template.to_owned();
-        for (name, value) in [("{key}", operation.key()), ("{old}", value_text(old)), ("{value}", value_text(new))] {
-            request = if envelope.dialect.quirks.basic_placeholders {
-                request.replace(name, &value)
+        for (name, value) in [("key", operation.key()), ("old", value_text(old)), ("value", value_text(new))] {
+            request = if dialect.quirks.basic_placeholders {
+                request.replace(&format!("{{{name}}}"), &value)
             } else {
-                placeholder::replace(&request, name, &value)
+                template::fill(&request, name, &value)
             };
         }
         self.encode(&request, envelope)
@@ -217,6 +229,11 @@ impl Protocol {
         if self.is_adapter() {
             return adapter::parse_reply(action, bytes, dialect);
         }
+        if let Action::Batch(batch) = action
+            && action.is_read()
+        {
+            return self.parse_values(batch, bytes, is_closed, dialect);
+        }
         if let Self::Redis(..) = self {
             return redis::parse_reply_in_dialect(action, bytes, dialect);
         }
@@ -229,15 +246,37 @@ impl Protocol {
         let reply = if let Self::Etcd = self {
             etcd_json::parse_reply(action, status, &body)
         } else {
-            let usual = usual_http_meaning(operation, status, &body, dialect);
+            let usual = usual_http_meaning(operation, status, Parts { body: &body, bytes }, dialect);
             dialect.reconsider(action, Some(status), &body, usual)
         };
         Some((reply, format!("status {status} {}", excerpt(&body)).trim().to_owned()))
     }
+
+    /// Like [`Self::parse_reply`], for a batch that only reads.
+    fn parse_values(&self, batch: Batch, bytes: &[u8], is_closed: bool, dialect: &Dialect) -> Option<(Reply, String)> {
+        // Its errors are those of a single read.
+        let (reply, text) = self.parse_reply(Operation { key: 0, action: Action::Read }, bytes, is_closed, dialect)?;
+        if !reply.has_values() {
+            return Some((reply, text));
+        }
+
+        let (succeeds, body) = self.decode(bytes, is_closed)?;
+        let is_missing = !succeeds || dialect.configured_meaning(Action::Read, None, &body).is_some();
+        let reply = match batch.kind {
+            // "Not found" does not say which of the keys is missing.
+            BatchKind::ReadMany if is_missing => Reply::Rejected,
+            _ if is_missing => Reply::Values(vec![None; batch.reads.len()]),
+            kind => {
+                let body = if let Self::Redis(..) = self { redis::reply_as_json(bytes)? } else { body };
+                batch::values(&dialect.batches[&kind], batch, &body).map_or(Reply::Unclear, Reply::Values)
+            }
+        };
+        Some((reply, text))
+    }
 }
 
 /// Returns the meaning of a response by the conventions of HTTP.
-fn usual_http_meaning(operation: Operation, status: u16, body: &str, dialect: &Dialect) -> Reply {
+fn usual_http_meaning(operation: Operation, status: u16, reply: Parts<'_>, dialect: &Dialect) -> Reply {
     let is_read = operation.action == Action::Read;
     let is_conditional = operation.action.is_conditional();
 
@@ -245,8 +284,8 @@ fn usual_http_meaning(operation: Operation, status: u16, body: &str, dialect: &D
         // Accepted, Request Timeout, Client Closed Request: the server is not done yet, or has stopped waiting.
         202 | 408 | 499 => Reply::Unknown,
 
-        200..300 if is_read => Reply::Value(dialect.value(&operation.key(), body)),
-        200..300 if is_conditional && body.trim() == "false" => Reply::Mismatch,
+        200..300 if is_read => Reply::Value(dialect.value(&operation.key(), reply)),
+        200..300 if is_conditional && reply.body.trim() == "false" => Reply::Mismatch,
         200..300 => Reply::Done,
 
         // Not Found, Gone.
@@ -258,20 +297,6 @@ fn usual_http_meaning(operation: Operation, status: u16, body: &str, dialect: &D
         307 | 308 | 400..500 => Reply::Rejected,
         _ => Reply::Unknown,
     }
-}
-
-/// Whether the values in an HTTP template can be long texts.
-fn allows_padding(template: &str) -> bool {
-    let (_method, rest) = split_first_word(template);
-    let (path, body) = split_first_word(rest);
-    !path.contains("{value}") && !is_json_number(body, "{value}") && !is_json_number(body, "{old}")
-}
-
-/// Whether a body is JSON that has a placeholder without quotation marks, as in `{"v": {value}}`.
-fn is_json_number(body: &str, placeholder: &str) -> bool {
-    // A placeholder alone also begins with a brace.
-    let is_json = body.starts_with(['{', '[']) && body != placeholder;
-    is_json && body.contains(placeholder) && !body.contains(&format!("\"{placeholder}\""))
 }
 
 /// Returns the first word of a text and the rest, both trimmed.
@@ -299,7 +324,7 @@ mod tests {
         String::from_utf8(protocol.encode_operation(
             Operation { key: 0, action: CAS },
             &|value| value.to_string(),
-            Envelope { host: "s1", ids: Some([3, 4]), dialect },
+            Envelope { host: "s1", ids: Some([3, 4]), captured: &[("token".into(), "t".into())].into(), dialect },
         ))
         .unwrap()
     }
@@ -326,7 +351,7 @@ mod tests {
     #[test]
     fn only_a_value_that_can_be_text_has_padding() {
         let requests = ["PUT /a {value}", "PUT /a {\"v\":\"{value}\"}", "PUT /a {\"v\":{value}}", "PUT /a?v={value}"];
-        assert_eq!(requests.map(|write| http(write).padding()), [PADDING, PADDING, 0, 0]);
+        assert_eq!(requests.map(|write| http(write).padding(&Dialect::default())), [PADDING, PADDING, 0, 0]);
     }
 
     #[test]
@@ -373,7 +398,37 @@ mod tests {
         let dialect = &Dialect { headers: [("Once".into(), "{id}".into())].into(), ..Dialect::default() };
         let sent = request(&http("PUT /{client}/{id}/\\{tag}"), dialect);
         assert!(sent.starts_with("PUT /3/4/{tag} ") && sent.contains("Once: 4\r\n"), "{sent}");
-        assert!(Envelope { host: "s1", ids: None, dialect }.headers().is_empty());
+        assert!(Envelope { host: "s1", ids: None, captured: &[].into(), dialect }.headers().is_empty());
+    }
+
+    #[test]
+    fn a_request_has_the_captured_fields_and_omits_a_header_that_lacks_one() {
+        let headers = [("A".into(), "{token}".into()), ("If-Match".into(), "{version}".into())].into();
+        let dialect = &Dialect { headers, capture: [("version".into(), "v".into())].into(), ..Dialect::default() };
+        let sent = request(&http("PUT /{key:base64}?t={token} {value:base64}"), dialect);
+        assert!(sent.starts_with("PUT /azA=?t=t ") && sent.ends_with("A: t\r\n\r\nMg=="), "{sent}");
+    }
+
+    #[test]
+    fn only_a_read_of_all_keys_takes_not_found_for_an_answer() {
+        let redis = Protocol::Redis(String::new(), String::new(), None);
+        let [absent, found] = [vec![None, None], vec![None, Some("7".into())]].map(Reply::Values);
+        for (protocol, kind, bytes, expected) in [
+            (&http(""), BatchKind::ReadAll, "HTTP/1.0 404 X\r\n\r\n", &absent),
+            (&http(""), BatchKind::ReadMany, "HTTP/1.0 404 X\r\n\r\n", &Reply::Rejected),
+            (&http(""), BatchKind::ReadMany, "HTTP/1.0 503 X\r\n\r\n,7", &Reply::Unknown),
+            (&http(""), BatchKind::ReadMany, "HTTP/1.0 200 X\r\n\r\n7", &Reply::Unclear),
+            (&redis, BatchKind::ReadMany, "*2\r\n$-1\r\n$1\r\n7\r\n", &found),
+            (&redis, BatchKind::ReadAll, "*2\r\n$2\r\nk1\r\n$1\r\n7\r\n", &found),
+            (&redis, BatchKind::ReadAll, "*0\r\n", &absent),
+        ] {
+            let dialect =
+                Dialect { batches: [(kind, raftbox_scenario::BatchRequest::default())].into(), ..Dialect::default() };
+            let batch = Batch { kind, reads: (0..2).collect(), writes: (0..0).collect(), first_value: 0 };
+            let operation = Operation { key: 0, action: Action::Batch(batch) };
+            let (reply, _) = protocol.parse_reply(operation, bytes.as_bytes(), true, &dialect).unwrap();
+            assert_eq!(&reply, expected, "{bytes}");
+        }
     }
 
     #[test]

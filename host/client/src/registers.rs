@@ -7,18 +7,25 @@
 //! - A load spike has short pauses, uses all keys, and outlasts a fault. So servers form batches, a follower soon needs
 //!   a snapshot, and a new leader gets writes at once.
 //!
+//! With *versions*, a CAS names the version that a read has returned with the old value. Each value is written once, so
+//! the history can still have the value. `batches` adds the operations on several keys.
+//!
 //! When the cluster has healed, each [`FinalStep`] must succeed in turn.
 //!
 //! The user's cluster file says how to read the servers' replies, and it can be wrong. A misread reply must not become
 //! a violation, and an operation that never works must not pass. So the workload counts its results, and reports both
 //! cases: see `config_error` and `inconclusive_reason`.
 
+mod batches;
+
 use crate::operation::{Action, Operation, Reply, excerpt};
 use crate::traps::Traps;
 use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
 use crate::{Config, reply_heuristics};
+use batches::Batches;
 use raftbox_event::LARGE_VALUES;
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
+use raftbox_scenario::BatchKind;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -52,6 +59,8 @@ enum FinalStep {
     ReadKey(u32),
     /// Write each stuck key, and then key 0.
     Write,
+    /// Send this kind of batch. There is one such step for each kind that the servers have.
+    Batch(BatchKind),
     /// Read key 0.
     ReadBack,
     /// Compare-and-set key 0. It is required only if the servers have that request, and the key has a known value.
@@ -123,6 +132,9 @@ pub(crate) struct Registers {
     worker_count: u32,
     has_cas: bool,
     has_delete: bool,
+    /// The values whose versions the client has read. It is `None` if a CAS names the old value instead.
+    versioned_values: Option<BTreeSet<u64>>,
+    batches: Batches,
     has_load_spikes: bool,
     /// Whether it chooses only reads, because the scenario decides the writes for now.
     is_held: bool,
@@ -172,13 +184,17 @@ pub(crate) struct Registers {
 impl Registers {
     /// Creates a workload whose values are greater than `last_number`.
     pub(crate) fn new(config: &Config, seed: u64, last_number: u64) -> Self {
-        let has_traps = config.protocol.has_cas() && !config.dialect.quirks.no_traps;
+        let has_versions = !config.dialect.capture.is_empty();
+        // A trap expects a value that no read has returned.
+        let has_traps = config.protocol.has_cas() && !has_versions && !config.dialect.quirks.no_traps;
         Self {
             rng: RandomStream::new(seed, Purpose::Program),
             key_count: config.keys,
             worker_count: config.workers,
             has_cas: config.protocol.has_cas(),
             has_delete: config.dialect.delete.as_ref().is_some_and(|request| !request.is_empty()),
+            versioned_values: has_versions.then(BTreeSet::new),
+            batches: Batches::new(config, seed),
             has_load_spikes: false,
             is_held: false,
             traps: if has_traps { Traps::draw(seed, config.keys) } else { None },
@@ -216,6 +232,17 @@ impl Registers {
         self.known_values[key as usize].newest
     }
 
+    /// Whether a CAS of a key can expect a value.
+    fn can_expect(&self, key: u32, value: u64) -> bool {
+        // Many servers start the versions of a key afresh after a delete. A version would then stand for two values.
+        let is_named = |values: &BTreeSet<u64>| values.contains(&value) && !self.can_delete(key);
+        self.has_cas && self.versioned_values.as_ref().is_none_or(is_named)
+    }
+
+    fn can_delete(&self, key: u32) -> bool {
+        self.has_delete && (self.versioned_values.is_none() || is_cold_key(key))
+    }
+
     fn random_key(&mut self) -> u32 {
         u32::try_from(self.rng.below(self.key_count.into())).expect("it is below a number of 32 bits")
     }
@@ -229,7 +256,10 @@ impl Registers {
             return Operation { key, action: Action::Read };
         }
 
-        let mut operation = Operation { key, action: self.random_action(key, is_burst) };
+        let doubtful_read = self.batches.read_doubtful_key();
+        let mut operation =
+            doubtful_read.unwrap_or_else(|| Operation { key, action: self.random_action(key, is_burst) });
+        operation = self.batches.widen(operation, is_burst, &mut self.last_number);
         if let Some(traps) = &mut self.traps {
             operation.action = traps.replace(operation, self.known_values[key as usize].newest, &mut self.last_number);
         }
@@ -238,11 +268,11 @@ impl Registers {
 
     fn random_action(&mut self, key: u32, is_burst: bool) -> Action {
         let known = self.known_values[key as usize];
-        let can_delete = self.has_delete && known.newest.is_some();
+        let can_delete = self.can_delete(key) && known.newest.is_some();
         let roll = self.rng.below(16);
 
         // With deletes, every third key is cold: it rarely changes. Frequent writes would hide a wrong restore.
-        let is_cold = self.has_delete && key % 3 == 2;
+        let is_cold = self.has_delete && is_cold_key(key);
         if is_cold {
             return if self.rng.below(COLD_KEY_CHANGE_EVERY) > 0 {
                 Action::Read
@@ -260,13 +290,14 @@ impl Registers {
         // Of the 16 rolls, 8 read, 3 write, and 5 are a CAS: 3 expect the newest value, 1 the previous one, and 1 a
         // value that is never written. In a burst, 4 of the reads become a CAS too.
         // A CAS needs a value to expect. Without one, half of the rolls read, and half write.
-        let expected = if self.has_cas { known.newest } else { None };
+        let expected = known.newest.filter(|newest| self.can_expect(key, *newest));
+        let previous = known.previous.filter(|previous| self.can_expect(key, *previous));
         match (roll, expected) {
             (4..8, Some(newest)) if is_burst => Action::Cas(newest, self.last_number),
             (0..8, _) => Action::Read,
             (8..11, Some(newest)) => Action::Cas(newest, self.last_number),
-            (11, Some(newest)) => Action::Cas(known.previous.unwrap_or(newest), self.last_number),
-            (12, Some(_)) => self.impossible_cas(),
+            (12, Some(_)) if self.versioned_values.is_none() => self.impossible_cas(),
+            (11 | 12, Some(newest)) => Action::Cas(previous.unwrap_or(newest), self.last_number),
             _ => Action::Write(self.last_number),
         }
     }
@@ -295,11 +326,13 @@ impl Registers {
     }
 
     fn current_final_step(&self) -> FinalStep {
+        let batch_steps = self.batches.kind_count();
         match self.final_steps_done.checked_sub(self.key_count) {
             None => FinalStep::ReadKey(self.final_steps_done),
             Some(0) => FinalStep::Write,
-            Some(1) => FinalStep::ReadBack,
-            Some(2) => FinalStep::Cas,
+            Some(step) if step <= batch_steps => FinalStep::Batch(self.batches.kind_at(step - 1)),
+            Some(step) if step == batch_steps + 1 => FinalStep::ReadBack,
+            Some(step) if step == batch_steps + 2 => FinalStep::Cas,
             Some(_) => FinalStep::Finished,
         }
     }
@@ -313,8 +346,9 @@ impl Registers {
         match (self.current_final_step(), self.newest_value(0)) {
             (FinalStep::ReadKey(key), _) => Operation { key, action: Action::Read },
             (FinalStep::Write, _) => Operation { key: self.stuck_key().unwrap_or(0), action: Action::Write(new) },
+            (FinalStep::Batch(kind), _) => self.batches.build(kind, 0, true, &mut self.last_number),
             // The other half of these attempts are reads, which refresh the expected value.
-            (FinalStep::Cas, Some(old)) if self.rng.below(2) == 0 => {
+            (FinalStep::Cas, Some(old)) if self.rng.below(2) == 0 && self.can_expect(0, old) => {
                 Operation { key: 0, action: Action::Cas(old, new) }
             }
             _ => Operation { key: 0, action: Action::Read },
@@ -365,11 +399,25 @@ impl Registers {
 
     fn tally_mut(&mut self, action: Action) -> &mut Tally {
         match action {
-            Action::Read => &mut self.reads,
-            Action::Write(_) | Action::Acquire(_) => &mut self.writes,
+            Action::Read | Action::Subscribe => &mut self.reads,
+            Action::Write(_) | Action::Acquire(_) | Action::Renew(_) | Action::Release(_) => &mut self.writes,
+            Action::Batch(batch) => self.batches.tally_mut(batch.kind),
             Action::Cas(..) => &mut self.cas,
             Action::Delete => &mut self.deletes,
         }
+    }
+
+    /// Counts the reply to an operation on one key, and returns its line of the history.
+    fn complete_single(&mut self, operation: Operation, reply: &Reply, text: &str) -> Outcome {
+        let content = match self.interpret_reply(operation, reply) {
+            Ok(content) => content,
+            Err(kind) => return Outcome { kind, value: operation.value(), has_error: true },
+        };
+        self.record_success(operation, &content, text);
+
+        // The history has the argument of a change, and the result of a read.
+        let value = if *reply == Reply::Done { operation.value() } else { content.to_json() };
+        Outcome { kind: Completion::Ok, value, has_error: false }
     }
 
     /// Returns the content of the register after a successful operation. Counts any other result, and returns its kind.
@@ -377,7 +425,10 @@ impl Registers {
         let action = operation.action;
         match (reply, action) {
             (Reply::Value(None), _) | (Reply::Done, Action::Delete) => Ok(Content::Missing),
-            (Reply::Value(Some(text)), _) => self.interpret_value(operation, text).ok_or(Completion::Fail),
+            (Reply::Value(Some(text)), _) => self.interpret_value(operation.key, text).ok_or_else(|| {
+                self.reads.failed += u64::from(self.fatal_error.is_none());
+                Completion::Fail
+            }),
             (Reply::Done, Action::Write(new) | Action::Cas(_, new)) => Ok(Content::Number(new)),
             (Reply::Mismatch, _) => {
                 self.tally_mut(action).misses += 1;
@@ -396,10 +447,10 @@ impl Registers {
     }
 
     /// Interprets the text that a read has returned. Returns `None` if the read must count as failed.
-    fn interpret_value(&mut self, read: Operation, text: &str) -> Option<Content> {
+    fn interpret_value(&mut self, key: u32, text: &str) -> Option<Content> {
         match self.parse_value(text) {
             // A server that parses its values as numbers may have stored 0 for one with padding.
-            Some(0) if self.padding_max > 0 && self.newest_value(read.key).is_some() => {
+            Some(0) if self.padding_max > 0 && self.newest_value(key).is_some() => {
                 let fix = "if the servers store only numbers, set padding = \"0B\"";
                 self.fatal_error = Some(format!("a read returned 0, which no client wrote; {fix}"));
                 None
@@ -413,7 +464,6 @@ impl Registers {
             }
             None => {
                 self.unreadable_value = Some(excerpt(&text.replace("xx", "")));
-                self.tally_mut(read.action).failed += 1;
                 None
             }
         }
@@ -460,7 +510,11 @@ impl Registers {
         } else {
             self.tally_mut(action).ok += 1;
         }
+        self.remember(key, content);
+    }
 
+    fn remember(&mut self, key: u32, content: &Content) {
+        self.batches.record_content(key);
         let number = match content {
             Content::Number(number) => Some(*number),
             Content::Missing | Content::Damaged(_) => None,
@@ -492,8 +546,14 @@ impl Registers {
     }
 }
 
+/// Whether a key rarely changes, if the servers can delete.
+fn is_cold_key(key: u32) -> bool {
+    key % 3 == 2
+}
+
 impl Generator for Registers {
     fn reseed(&mut self, seed: u64) {
+        self.batches.reseed(seed);
         self.rng = RandomStream::new(seed, Purpose::User);
     }
 
@@ -546,11 +606,23 @@ impl Generator for Registers {
     fn can_send(&self, operation: Operation) -> bool {
         let has_request = match operation.action {
             Action::Read | Action::Write(_) => true,
-            Action::Cas(..) => self.has_cas,
-            Action::Delete => self.has_delete,
-            Action::Acquire(_) => false,
+            Action::Cas(old, _) => self.can_expect(operation.key, old),
+            Action::Delete => self.can_delete(operation.key),
+            _ => false,
         };
         has_request && operation.key < self.key_count
+    }
+
+    fn widen_read(&mut self, read: Operation) -> Operation {
+        let is_burst = self.burst_operations_left > 0;
+        self.batches.widen(read, is_burst, &mut self.last_number)
+    }
+
+    fn record_capture(&mut self, _read: Operation, reply: &Reply) -> Option<u64> {
+        let Reply::Value(Some(text)) = reply else { return None };
+        let value = self.parse_value(text).filter(|value| *value > 0)?;
+        self.versioned_values.as_mut()?.insert(value);
+        Some(value)
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
@@ -576,18 +648,15 @@ impl Generator for Registers {
             *failures = if *reply == Reply::Done { 0 } else { *failures + 1 };
         }
 
-        let content = match self.interpret_reply(operation, reply) {
-            Ok(content) => content,
-            Err(kind) => return Outcome { kind, value: operation.value(), has_error: true },
+        let outcome = match operation.action {
+            Action::Batch(batch) => self.complete_batch(batch, reply),
+            _ => self.complete_single(operation, reply, text),
         };
-        self.record_success(operation, &content, text);
-        if final_step == Some(self.final_steps_done) && self.completes_final_step(operation) {
+        let is_current_step = final_step == Some(self.final_steps_done);
+        if outcome.kind == Completion::Ok && is_current_step && self.completes_final_step(operation) {
             self.final_steps_done += 1;
         }
-
-        // The history has the argument of a change, and the result of a read.
-        let value = if *reply == Reply::Done { operation.value() } else { content.to_json() };
-        Outcome { kind: Completion::Ok, value, has_error: false }
+        outcome
     }
 
     fn is_done(&self) -> bool {
@@ -598,6 +667,8 @@ impl Generator for Registers {
         match self.current_final_step() {
             FinalStep::Write => "write",
             FinalStep::Cas => "cas",
+            FinalStep::Batch(BatchKind::WriteMany | BatchKind::Transact) => "write of several keys",
+            FinalStep::Batch(_) => "read of several keys",
             _ => "read",
         }
     }
@@ -629,6 +700,11 @@ impl Generator for Registers {
                 return None;
             }
             return Some(format!("no read found a value; {}", reads.quote_last_reply(last_error)));
+        }
+
+        let awaited_batch = if let FinalStep::Batch(kind) = self.current_final_step() { Some(kind) } else { None };
+        if let Some(error) = self.batches.config_error(awaited_batch, last_error) {
+            return Some(error);
         }
 
         // If there was not even a mismatch, `inconclusive_reason` reports this case instead.
@@ -677,6 +753,7 @@ impl Generator for Registers {
         if self.has_delete {
             parts.push(self.deletes.summary("delete"));
         }
+        parts.extend(self.batches.summaries());
         Some(parts.join("; "))
     }
 }

@@ -54,7 +54,8 @@ impl Rpc {
         let port = config.port_of(server);
         let socket = process.connect(ip, port)?;
         let host = &format!("s{server}:{port}");
-        let unsent = config.protocol.encode(request, Envelope { host, ids: None, dialect: &config.dialect });
+        let captured = &process.setup_state().captured_for(server);
+        let unsent = config.protocol.encode(request, Envelope { host, ids: None, captured, dialect: &config.dialect });
         let deadline = process.now().saturating_add(Nanos::new(config.timeout));
         Ok(Self { server, deadline, received: Vec::new(), cut: None, end: None, socket, unsent })
     }

@@ -66,12 +66,14 @@ fn apply(kind: &str, action: Action, stored: &[u64]) -> (Reply, Vec<u64>) {
     match (kind, action) {
         ("queue", Action::Read) if !stored.is_empty() => (read_reply(&stored[..1]), stored[1..].to_vec()),
         (_, Action::Read) => (read_reply(stored), stored.to_vec()),
-        (_, Action::Cas(expected, _)) if stored != [expected] => (Reply::Mismatch, stored.to_vec()),
+        (_, Action::Cas(expected, _) | Action::Release(expected)) if stored != [expected] => {
+            (Reply::Mismatch, stored.to_vec())
+        }
         (_, Action::Acquire(_)) if !stored.is_empty() => (Reply::Mismatch, stored.to_vec()),
         ("register", Action::Write(new) | Action::Cas(_, new)) => (Reply::Done, vec![new]),
-        // The compare-and-set of a lock releases it.
-        (_, Action::Cas(..) | Action::Delete) => (Reply::Done, Vec::new()),
+        (_, Action::Release(_) | Action::Delete) => (Reply::Done, Vec::new()),
         (_, Action::Write(new) | Action::Acquire(new)) => (Reply::Done, [stored, &[new]].concat()),
+        other => panic!("these workloads have no {other:?}"),
     }
 }
 

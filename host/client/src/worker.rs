@@ -22,6 +22,7 @@
 use crate::dialect::Envelope;
 use crate::operation::{Action, Operation, Reply};
 use crate::orders::OpenOrder;
+use crate::place::{self, Parts};
 use crate::readers::ReadState;
 use crate::workload::Completion;
 use crate::{Calls, Client, Config, Protocol, REPLY_BYTES_MAX, describe_errno, report};
@@ -150,17 +151,23 @@ impl Client<'_> {
         }
 
         let result = self.poll(worker);
-        if let (Some(watchdog), Stage::Requesting(_, request)) = (&mut self.watchdog, &worker.stage) {
-            watchdog.observe(self.process, &self.run_info, request.operation, &result, worker.deadline)?;
+        if let (Some(watchdog), Stage::Requesting(_, request)) = (&mut self.watchdog, &worker.stage)
+            && let Protocol::Adapter(calls) = self.config.protocol
+        {
+            watchdog.observe(
+                self.process,
+                &self.run_info,
+                &calls.function(request.operation),
+                &result,
+                worker.deadline,
+            )?;
         }
         let (reply, text, read_state) = match result {
             Ok((Reply::Unclear, text)) => {
-                let fix = "add its text to `missing`, `mismatch`, `rejected` or `unknown`";
-                self.unclear_reply
-                    .get_or_insert_with(|| format!("cannot tell whether the reply {text} is a success; {fix}"));
+                self.unclear_reply.get_or_insert_with(|| describe_unclear_reply(&worker.stage, &text));
                 (Reply::Unknown, text, ReadState::Refused)
             }
-            Ok((reply @ Reply::Value(_), text)) => (reply, text, ReadState::GotValue),
+            Ok((reply, text)) if reply.has_values() => (reply, text, ReadState::GotValue),
             Ok((reply, text)) => (reply, text, ReadState::Refused),
             Err(SyscallError::Failed(Errno::Again)) if now < worker.deadline => return Ok(false),
             Err(SyscallError::Failed(errno)) => (Reply::Unknown, describe_errno(errno).into(), ReadState::NoReply),
@@ -242,7 +249,7 @@ impl Client<'_> {
 
     /// Chooses the operation of a connected worker, prints its invocation, and encodes it.
     fn start_request(&mut self, worker: &mut Worker, now: Nanos) -> SyscallResult<Request> {
-        let timeout = self.config.worker_timeout();
+        self.workload.set_time(now);
         let (operation, final_step) = match worker.task {
             Task::Workload => self.workload.next(self.is_healed() && self.audit_reads.is_empty()),
             Task::Audit(key) => (Operation { key, action: Action::Read }, None),
@@ -250,31 +257,45 @@ impl Client<'_> {
                 let unused_key = self.config.keys;
                 (Operation { key: unused_key, action: Action::Delete }, None)
             }
-            Task::Order(order) => {
-                worker.deadline = now.saturating_add(order.timeout(timeout));
-                (order.operation(), None)
-            }
-            Task::Reader(state) => {
-                // Its shorter timeout was only for the connection.
-                worker.deadline = now.saturating_add(timeout);
-                (self.readers.next_read(state), None)
-            }
+            Task::Order(order) => (order.operation(), None),
+            Task::Reader(state) => (self.workload.widen_read(self.readers.next_read(state)), None),
             Task::Finished => unreachable!("the client drops such a worker"),
         };
         let (_, argument) = self.workload.name_and_argument(operation);
         self.print_entry(worker, "invoke", operation, &argument, "")?;
 
+        let usual_timeout = Nanos::new(self.config.timeout);
+        let timeout = match worker.task {
+            Task::Order(order) => order.timeout(usual_timeout),
+            _ => self.workload.timeout(operation, self.is_healed(), usual_timeout),
+        };
+        match worker.task {
+            Task::Order(order) => worker.deadline = now.saturating_add(order.timeout(self.config.worker_timeout())),
+            // The timeout of the attempt has begun with the connection, unless that had a shorter one.
+            Task::Workload | Task::Audit(_) | Task::TryDelete if timeout == usual_timeout => {}
+            _ => worker.deadline = now.saturating_add(timeout).saturating_add(self.config.grace()),
+        }
+
+        let unsent = self.encode(worker, operation, timeout);
+        Ok(Request { operation, final_step, revision_at_start: self.etcd_revision(), unsent, received: Vec::new() })
+    }
+
+    fn encode(&mut self, worker: &Worker, operation: Operation, timeout: Nanos) -> Vec<u8> {
+        let server = self.run_info.servers[worker.server_index].node;
+        let mut captured = self.process.setup_state().captured_for(server);
+        let (old, _) = operation.action.old_and_new();
+        captured.extend(self.captured.get(&old).cloned().unwrap_or_default());
+
         self.last_request_id += 1;
         let client_id = worker.process_number + 1;
-        let server = self.run_info.servers[worker.server_index].node;
         let envelope = Envelope {
             host: &format!("s{server}:{}", self.config.port_of(server)),
             ids: Some([client_id, self.last_request_id]),
+            captured: &captured,
             dialect: &self.config.dialect,
         };
         let value_text = |value| self.workload.value_text(value);
-        let unsent = protocol_for(&self.config, worker.task).encode_operation(operation, &value_text, envelope);
-        Ok(Request { operation, final_step, revision_at_start: self.etcd_revision(), unsent, received: Vec::new() })
+        with_timeout(&self.config.protocol, timeout).encode_operation(operation, &value_text, envelope)
     }
 
     /// Reads from the socket once. Returns the reply if it is now complete.
@@ -303,7 +324,7 @@ impl Client<'_> {
     fn record_reply(&mut self, worker: &mut Worker, request: &Request, reply: &Reply, text: &str) -> SyscallResult {
         let Request { operation, final_step, revision_at_start, ref received, .. } = *request;
         let server = self.run_info.servers[worker.server_index].node;
-        let is_failed_read = operation.action == Action::Read && !matches!(reply, Reply::Value(_));
+        let is_failed_read = operation.action.is_read() && !reply.has_values();
         match worker.task {
             Task::TryDelete => {
                 let succeeds = *reply == Reply::Done;
@@ -316,7 +337,7 @@ impl Client<'_> {
             }
             // Followers may refuse all reads. The workload would take that for a mistake in the user's cluster file.
             Task::Reader(_) | Task::Order(_) if is_failed_read => {
-                return self.print_entry(worker, "fail", operation, &Value::Null, &error_field(text));
+                return self.print_entry(worker, "fail", operation, &operation.value(), &error_field(text));
             }
             _ => {}
         }
@@ -330,11 +351,13 @@ impl Client<'_> {
         {
             let (name, _) = self.workload.name_and_argument(operation);
             self.success_forms.record(name, operation.action, reply, &body);
+            self.capture(operation, reply, Parts { body: &body, bytes: received });
         }
-        if *reply == Reply::Done {
+        if *reply == Reply::Done || (reply.has_values() && !operation.action.is_read()) {
             self.readers.record_write(operation.key, self.process.now());
         }
 
+        self.workload.set_time(self.process.now());
         let outcome = self.workload.complete(operation, final_step, reply, text);
         if outcome.kind == Completion::Ok {
             self.last_success_at = self.process.now();
@@ -359,6 +382,24 @@ impl Client<'_> {
         Ok(())
     }
 
+    /// Keeps the version of a value that was read, or the token of a lock that was acquired.
+    fn capture(&mut self, operation: Operation, reply: &Reply, parts: Parts<'_>) {
+        let places = &self.config.dialect.capture;
+        let has_fields = matches!(
+            (operation.action, reply),
+            (Action::Read, Reply::Value(Some(_))) | (Action::Acquire(_), Reply::Done)
+        );
+        if places.is_empty() || !has_fields {
+            return;
+        }
+        match place::capture(places, &operation.key(), parts) {
+            Ok(fields) => {
+                self.captured.extend(self.workload.record_capture(operation, reply).map(|number| (number, fields)))
+            }
+            Err(error) => self.capture_error = Some(error),
+        }
+    }
+
     /// Returns the field by which the history says that a compare-and-set has found another value.
     fn mismatch_field(&self, operation: Operation, received: &[u8]) -> &'static str {
         let Config { protocol, dialect, .. } = &self.config;
@@ -375,7 +416,7 @@ impl Client<'_> {
     fn assumed_status_field(&self, operation: Operation, received: &[u8]) -> String {
         let Config { protocol, dialect, kind, .. } = &self.config;
         // The read of a queue removes an element.
-        let is_write = operation.action != Action::Read || *kind == Workload::Queue;
+        let is_write = !operation.action.is_read() || *kind == Workload::Queue;
         if !is_write || dialect.quirks.trusts_statuses {
             return String::new();
         }
@@ -422,7 +463,7 @@ impl Client<'_> {
         let now = self.process.now();
 
         // Keep the error, for the message if the cluster never recovers.
-        if !matches!(reply, Reply::Value(_) | Reply::Done) && worker.task != Task::TryDelete {
+        if !reply.has_values() && *reply != Reply::Done && worker.task != Task::TryDelete {
             let server = self.run_info.servers[worker.server_index].node;
             self.last_error = format!("s{server}:{}: {text}", self.config.port_of(server));
             if self.is_healed() && !self.config.dialect.quirks.reports_only_last_error {
@@ -444,7 +485,7 @@ impl Client<'_> {
         let pause = self.workload.pause(self.is_healed(), has_failed);
         worker.task = Task::Workload;
         let slow_end = self.run_info.end_of_pause(now, pause.duration, self.last_success_at);
-        worker.begin_pause(now + pause.duration, slow_end);
+        worker.begin_pause(now + pause.duration, slow_end.min(now.saturating_add(self.workload.longest_pause())));
 
         // Two other tasks have priority over the workload.
         if self.config.stale_reads && now >= START + self.run_info.heals_after {
@@ -496,24 +537,37 @@ impl Client<'_> {
         }
         let process = worker.process_number;
         let (name, _) = self.workload.name_and_argument(operation);
-        let key = operation.key();
-        let line = format!(
-            r#"{{"process": {process}, "type": "{kind}", "f": "{name}", "key": "{key}", "value": {value}{more_fields}}}"#
-        );
+        let mut fields = match operation.action {
+            Action::Batch(_) => format!(r#""value": {value}"#),
+            _ => format!(r#""key": "{}", "value": {value}"#, operation.key()),
+        };
+        if let Some(lease) = self.config.lease {
+            fields += &format!(r#", "lease": {lease}, "time": {}"#, (self.process.now() - START).as_nanos());
+        }
+        let line = format!(r#"{{"process": {process}, "type": "{kind}", "f": "{name}", {fields}{more_fields}}}"#);
         self.process.print((line + "\n").as_bytes())
     }
 }
 
-/// Returns the protocol for a task. The user's adapter gets a timeout with each call, and an order can have a longer
-/// one.
-fn protocol_for(config: &Config, task: Task) -> Cow<'_, Protocol> {
-    match (&config.protocol, task) {
-        (&Protocol::Adapter(calls), Task::Order(order)) => {
-            let timeout = order.timeout(Nanos::new(calls.timeout)).as_nanos();
-            Cow::Owned(Protocol::Adapter(Calls { timeout, ..calls }))
-        }
-        (protocol, _) => Cow::Borrowed(protocol),
+/// Returns the protocol for one operation. The user's adapter gets a timeout with each call.
+fn with_timeout(protocol: &Protocol, timeout: Nanos) -> Cow<'_, Protocol> {
+    match *protocol {
+        Protocol::Adapter(calls) => Cow::Owned(Protocol::Adapter(Calls { timeout: timeout.as_nanos(), ..calls })),
+        _ => Cow::Borrowed(protocol),
     }
+}
+
+/// Returns the message for a reply that the client has not understood, with the remedy.
+fn describe_unclear_reply(stage: &Stage, text: &str) -> String {
+    let fix = "add its text to `missing`, `mismatch`, `rejected` or `unknown`";
+    if let Stage::Requesting(_, request) = stage
+        && let Action::Batch(batch) = request.operation.action
+        && request.operation.action.is_read()
+    {
+        let kind = batch.kind;
+        return format!("cannot find each key in the reply {text}; set `{kind}.answer`, or if it is an error, {fix}");
+    }
+    format!("cannot tell whether the reply {text} is a success; {fix}")
 }
 
 fn error_field(text: &str) -> String {

@@ -8,7 +8,7 @@
 //! it goes through a fixed sequence of *final steps*, and repeats each one until it succeeds. That checks liveness.
 
 use crate::operation::{Operation, Reply};
-use raftbox_programs::native::Nanos;
+use raftbox_programs::native::{NEVER, Nanos};
 use serde_json::Value;
 
 /// The shortest and the longest usual pause between two operations of a worker.
@@ -62,6 +62,31 @@ pub(crate) trait Generator: Send {
 
     /// Draws the pause of a worker after an attempt. A failed attempt ends a burst.
     fn pause(&mut self, is_healed: bool, has_failed: bool) -> Pause;
+
+    /// Returns the limit for the pauses of a worker, which are longer for slow servers.
+    fn longest_pause(&self) -> Nanos {
+        NEVER
+    }
+
+    /// Sets the current time, before a call of `next` or `complete`.
+    fn set_time(&mut self, _now: Nanos) {}
+
+    /// Returns the time for which a worker waits for the reply to an operation.
+    fn timeout(&mut self, _operation: Operation, _is_healed: bool, usual: Nanos) -> Nanos {
+        usual
+    }
+
+    /// Returns the operation that a reader sends for its read of one key.
+    fn widen_read(&mut self, read: Operation) -> Operation {
+        read
+    }
+
+    /// Records that the client has captured the fields of a reply, before the call of `complete`. Returns the value or
+    /// the owner to which they belong, if there is one.
+    fn record_capture(&mut self, operation: Operation, _reply: &Reply) -> Option<u64> {
+        let (_, owner) = operation.action.old_and_new();
+        Some(owner)
+    }
 
     /// Lets the workload delete keys, because a server has accepted the default request for that.
     fn allow_deletes(&mut self) {}

@@ -170,6 +170,7 @@ impl ProgramNode {
         // The roster lists the current members of the cluster.
         let roster = *turn.roster();
         let seed = turn.random();
+        turn.setup_state.record_boot(node);
 
         // Fill in the placeholders of the arguments. One of them is the time until the faults end.
         let millis_left = scenario.healed.saturating_sub(turn.monotonic_now()).div_ceil(MICROS_PER_MILLI);

@@ -25,6 +25,7 @@ use companion::Companion;
 use raftbox_event::{NodeId, Order};
 use raftbox_observe::host_line::MachineLimit;
 use raftbox_observe::roster::Roster;
+use raftbox_observe::setup_state::SetupState;
 use raftbox_scenario::ProgramBoot;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -96,6 +97,15 @@ impl NativeProcess {
     /// Returns the current membership of the servers.
     pub fn roster(&self) -> Option<&Roster> {
         self.process.kernel.machine.as_ref()?.roster()
+    }
+
+    /// Returns the state that the setup shares with the built-in clients.
+    ///
+    /// # Panics
+    /// Outside a cluster, where no native program runs.
+    pub fn setup_state(&mut self) -> &mut SetupState {
+        let machine = self.process.kernel.machine.as_mut();
+        machine.and_then(|machine| machine.setup_state()).expect("a native program runs in a cluster")
     }
 
     /// Returns the *orders* since the last call: client operations that the scenario's script asks this program for.

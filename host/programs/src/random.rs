@@ -48,6 +48,8 @@ pub enum Purpose {
     Unusual = 17,
     /// The built-in client's operations that would give a wrong value if a server applied them twice.
     Traps = 18,
+    /// The built-in client's requests for several keys.
+    Batches = 19,
 }
 
 /// A stream of random numbers.

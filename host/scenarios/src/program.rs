@@ -24,15 +24,20 @@
 //! | `machines` | the numbers of the machines, and the programs that each one runs |
 //! | `hosts` | the user's own names for those machines |
 //! | `check` | the mistakes in any table |
-//! | `client` | the keys of the built-in client |
+//! | `client`, `batch` | the keys of the built-in client, and its requests for several keys |
+//! | `capture` | the requests of `[setup]`, and the fields of replies that become placeholders |
 //! | `placeholder` | texts such as `{node}` in arguments and requests |
 //! | `start` | the keys `start` and `restart` |
 //! | `operator` | the table `[operator]`, whose requests change the members |
 //! | `judging` | sets up the checkers |
 //! | `pace` | fits the random faults to the speed of the servers |
 
+mod batch;
+mod capture;
 mod check;
 mod client;
+#[cfg(test)]
+mod client_tests;
 mod hosts;
 mod judging;
 mod machines;
@@ -43,6 +48,8 @@ mod pace;
 pub mod placeholder;
 mod start;
 
+pub use batch::{BatchKind, BatchRequest, ITEMS};
+pub use capture::SetupRequest;
 pub use client::{Admin, Protocol, Workload};
 pub use hosts::Hosts;
 pub use operator::{DEFAULT_REPLY_TIMEOUT, Operator, Replacement};
@@ -128,7 +135,7 @@ pub struct Program {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub write: Option<String>,
     /// For the built-in client: The request for a compare-and-set, which writes `{value}` only if the key has the value
-    /// `{old}`.
+    /// `{old}`, or the version that `capture` has found with that value.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cas: Option<String>,
     /// For the built-in client: The number of workers, at most 64. Each worker sends one request at a time. With 1, the
@@ -136,7 +143,7 @@ pub struct Program {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub workers: Option<u32>,
     /// For the built-in client: The number of keys that the client uses, at most 32. With 1, requests need no `{key}`.
-    /// Default: `3`.
+    /// Default: `3`; `6` with requests for several keys.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keys: Option<u32>,
     /// For the built-in client: How long the client waits for a reply. Default: `"1500ms"`.
@@ -188,6 +195,21 @@ pub struct Program {
     /// never deletes. Default: none for HTTP; `"DEL {key}"` for Redis; built in for etcd.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub delete: Option<String>,
+    /// `[setup]` only: instead of `request`, several requests, each a table `[[setup.requests]]`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub requests: Vec<SetupRequest>,
+    /// For the built-in client: A table with the request that writes several keys at once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub write_many: Option<BatchRequest>,
+    /// For the built-in client: A table with the request that reads several keys at once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub read_many: Option<BatchRequest>,
+    /// For the built-in client: A table with the request that returns all keys with their values.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub read_all: Option<BatchRequest>,
+    /// For the built-in client: A table with the request that returns the names of all keys.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub list_keys: Option<BatchRequest>,
     /// For all built-in clients: Headers for each HTTP request, such as `{ Authorization = "Bearer x" }`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, String>,
@@ -195,6 +217,10 @@ pub struct Program {
     /// Default: the whole body.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answer: Option<String>,
+    /// For all built-in clients: Fields of a reply that become placeholders, such as `{ version = "item.index" }`. They
+    /// pass from `read` to `cas`, or from the `write` of a lock to `renew` and `release`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub capture: BTreeMap<String, String>,
     /// For all built-in clients: Statuses and texts of replies which mean that the key has no value.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<Setting>,
@@ -221,6 +247,12 @@ pub struct Program {
     /// For all built-in clients: For the workload `"lock"`, the request by which the owner `{value}` releases the lock.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub release: Option<String>,
+    /// For all built-in clients: For a lock that expires, the time for which `write` and `renew` grant it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lease: Option<Span>,
+    /// For all built-in clients: For a lock with a `lease`, the request by which the owner `{value}` renews it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub renew: Option<String>,
     /// For all built-in clients: A request that returns the state of one replica, so that raftbox can check that all
     /// replicas catch up.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -229,8 +261,8 @@ pub struct Program {
     /// a snapshot.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub admin: Vec<Admin>,
-    /// For all built-in clients: Whether a read of a key may return an old value. The protocol `"etcd"` does not allow
-    /// this key.
+    /// For all built-in clients: Whether a read may return an old state of a key, a set or a log. The protocol `"etcd"`
+    /// does not allow this key.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub stale_reads: bool,
     /// For servers: The exits that you expect, each as its code or as a part of its last line, such as

@@ -84,6 +84,9 @@ pub(crate) const SNAPSHOT_BYTES: &str = "snapshot_bytes";
 /// them.
 pub const FAULTS_OF_GUESTS: [&str; 4] = ["compact", "members", "replace", "transfer"];
 
+/// With leases, only one of this many seeds has wrong clocks.
+const WRONG_CLOCKS_PERIOD: u64 = 9;
+
 /// One millisecond, in the unit of a [`Span`]. Each drawn interval is a multiple of it.
 const MILLISECOND: u64 = 1_000;
 
@@ -134,6 +137,7 @@ fn pick<T>(mut draw: Draw, values: &[T]) -> Option<&T> {
 #[must_use]
 pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     let mut mixed = scenario.clone();
+    keep_clocks_true_for_leases(&mut mixed, seed);
     remove_impossible_moves(&mut mixed);
     mixed.faults.long = choose_long_fault(scenario, seed);
     let densities = std::mem::take(&mut mixed.faults.density);
@@ -144,10 +148,11 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     }
 
     // Remove the faults that must not happen. This follows the draws, so that it changes no other kind.
+    let switched_off = mixed.faults.without.clone();
     mixed.faults.leave_out_switched_off();
     if mixed.has_programs() {
         // The kinds that consist of others still need the list.
-        mixed.faults.without.clone_from(&scenario.faults.without);
+        mixed.faults.without = switched_off;
     }
     for kind in FaultKind::all_with(FaultTrait::Request) {
         if scenario.lacks_request_for(kind) {
@@ -199,6 +204,18 @@ fn remove_impossible_moves(scenario: &mut Scenario) {
     }
     if !moves.only.is_empty() {
         scenario.faults.moves = Some(moves);
+    }
+}
+
+/// Leaves most seeds of a swarm without any fault of clocks, if the client tests leases. Only those seeds judge them.
+fn keep_clocks_true_for_leases(mixed: &mut Scenario, seed: u64) {
+    let has_leases = mixed.client.as_ref().is_some_and(|client| client.lease.is_some());
+    if !has_leases || !mixed.faults.swarm || seed % WRONG_CLOCKS_PERIOD == WRONG_CLOCKS_PERIOD - 1 {
+        return;
+    }
+    mixed.clock = mixed.clock.exact();
+    if !mixed.faults.is_off(FaultKind::Clock) {
+        mixed.faults.without.push(FaultKind::Clock.key().into());
     }
 }
 

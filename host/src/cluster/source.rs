@@ -6,18 +6,17 @@
 //! The `Settings` describe the process: its arguments, its environment, and the host's files that it sees. It gets only
 //! those variables of the user's shell that its key `pass_env` names.
 
+use super::built_in_client;
 use super::module_files;
 use crate::Error;
 use crate::compilers::{WASI_COMMAND_DESCRIPTION, find_cargo_workspace, find_go, print_go_warnings};
 use crate::environment::{Environment, variables};
 use crate::private_files::Packages;
-use raftbox_client::{Calls, Config, Dialect, Protocol};
 use raftbox_event::printable;
-use raftbox_observe::logs::progress::APPLIED;
 use raftbox_programs::Settings;
 use raftbox_scenario::compat::schedule_flag::without_schedule;
 use raftbox_scenario::placeholder;
-use raftbox_scenario::{self as scenario, Scenario, Setting, Source};
+use raftbox_scenario::{self as scenario, Scenario, Source};
 use raftbox_toolchain::adapter::Operations;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{Program, Unbuilt, harness};
@@ -35,14 +34,6 @@ const PORTABLE_FLAGS: [&str; 2] = ["-trimpath", "-buildvcs=false"];
 const FOR_TESTS: bool = false;
 /// The variables of the user's shell that a program gets without the key `pass_env`.
 const NO_VARIABLES: &[(String, String)] = &[];
-
-// The defaults of the built-in client.
-const ETCD_PORT: u16 = 2379;
-const REDIS_PORT: u16 = 6379;
-const HTTP_PORT: u16 = 80;
-
-/// A scenario counts in microseconds, and the built-in client in nanoseconds.
-const NANOS_PER_MICRO: u64 = 1_000;
 
 /// A program that was built or read.
 struct Compiled {
@@ -64,7 +55,8 @@ pub(super) fn build(
     warnings: &mut dyn Write,
 ) -> Result<(Vec<u8>, Settings), Error> {
     let Some((kind, path)) = source.sources().next() else {
-        return Ok((built_in_client(source, scenario, Operations::default()), Settings::new("client".into())));
+        let config = built_in_client::config(source, scenario, &Operations::default());
+        return Ok((config.encode(), Settings::new("client".into())));
     };
 
     let named_variables = named_variables(source, &variables(), inherited)?;
@@ -105,7 +97,8 @@ pub(super) fn build(
     settings.folders.clone_from(&source.folders);
 
     if source.is_adapter() {
-        return Ok(([built_in_client(source, scenario, operations), module].concat(), settings));
+        built_in_client::check_adapter(scenario, &operations)?;
+        return Ok(([built_in_client::config(source, scenario, &operations).encode(), module].concat(), settings));
     }
     Ok((module, settings))
 }
@@ -163,74 +156,6 @@ fn read_module(path: &Path, cluster_folder: &Path) -> Result<Compiled, Error> {
     let mut settings = Settings::new(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
     module_files::mount(&mut settings, path, cluster_folder).map_err(|error| wrong(error.to_string()))?;
     Ok(Compiled { module, settings, operations: Operations::default() })
-}
-
-/// Returns the protocol of the built-in client with its request templates, and its default port.
-fn client_protocol(source: &scenario::Program, client_table: &scenario::Program, adapter: Calls) -> (Protocol, u16) {
-    let read_or = |default: &str| source.read.as_deref().unwrap_or(default).to_owned();
-    let write_or = |default: &str| source.write.as_deref().unwrap_or(default).to_owned();
-    // The request that releases a lock takes the slot of compare-and-set.
-    let cas = client_table.release.clone().or_else(|| source.cas.clone());
-
-    match source.protocol.expect("a program without a source has a protocol") {
-        scenario::Protocol::Etcd => (Protocol::Etcd, ETCD_PORT),
-        scenario::Protocol::Redis => {
-            let [get, set, ..] = Protocol::REDIS;
-            (Protocol::Redis(read_or(get), write_or(set), cas), REDIS_PORT)
-        }
-        scenario::Protocol::Http => {
-            (Protocol::Http(read_or("GET /{key}"), write_or("PUT /{key} {value}"), cas), HTTP_PORT)
-        }
-        // An adapter has no default port, so its table must name one.
-        scenario::Protocol::Adapter => (Protocol::Adapter(adapter), 0),
-    }
-}
-
-/// Returns the encoded configuration of the built-in client. `operations` are those of its adapter, if it has one.
-fn built_in_client(source: &scenario::Program, scenario: &Scenario, operations: Operations) -> Vec<u8> {
-    // The operator, which changes the members, sends its requests with this client too. It shares some keys of
-    // `[client]`, but also works without that table.
-    let client_table = scenario.client.as_ref().unwrap_or(source);
-    let timeout = source.timeout.unwrap_or(scenario::DEFAULT_REPLY_TIMEOUT).0.saturating_mul(NANOS_PER_MICRO);
-    let (protocol, default_port) =
-        client_protocol(source, client_table, Calls { has_cas: operations.has_cas, timeout });
-
-    // The dialect says how to interpret the answers of these servers.
-    let texts = |signs: &[Setting]| signs.iter().map(ToString::to_string).collect();
-    let dialect = Dialect {
-        headers: client_table.headers.clone(),
-        answer: client_table.answer.clone(),
-        mismatch: texts(&client_table.mismatch),
-        rejected: texts(&client_table.rejected),
-        unknown: texts(&client_table.unknown),
-        missing: texts(&client_table.missing),
-        delete: source.delete.clone().or_else(|| operations.has_delete.then(|| "delete".into())),
-        ..Dialect::default()
-    };
-
-    let config = Config {
-        padding: client_table.padding.map_or_else(|| protocol.padding(), |padding| padding.0),
-        kind: client_table.workload.unwrap_or_default(),
-        admin: client_table
-            .admin
-            .iter()
-            .map(|admin| (admin.request.clone(), admin.every.0.saturating_mul(NANOS_PER_MICRO)))
-            .collect(),
-        state: client_table.state.clone(),
-        applied: scenario.programs().find_map(|(_, program)| program.log.get(APPLIED).cloned()),
-        list: scenario.operator.as_ref().and_then(|operator| operator.list.clone()),
-        setup: source.request.clone(),
-        stale_reads: client_table.stale_reads,
-        dialect,
-        protocol,
-        port: source.port.and_then(|port| port.try_into().ok()).unwrap_or(default_port),
-        ports: source.ports.iter().map(|port| (*port).try_into().unwrap_or(default_port)).collect(),
-        servers: source.servers.iter().map(|name| name.0.program()).collect(),
-        workers: source.workers.unwrap_or(4),
-        keys: source.keys.unwrap_or(raftbox_scenario::DEFAULT_KEYS),
-        timeout,
-    };
-    config.encode()
 }
 
 /// Builds the adapter that is the library of the Cargo package in `path`.

@@ -5,6 +5,7 @@
 
 #![allow(dead_code, reason = "an adapter need not have all functions")]
 
+use std::cell::RefCell;
 use std::fmt::Display;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -23,13 +24,44 @@ struct Call<'a> {
     key: &'a str,
     old: &'a str,
     value: &'a str,
+    /// The elements that a subscription has delivered. They outlive its future, which the deadline drops.
+    delivered: RefCell<Vec<String>>,
 }
 
 impl<'a> Call<'a> {
     fn parse(line: &'a str) -> Option<Self> {
         let [function, address, micros, key, old, value] = Vec::from_iter(line.split(' ')).try_into().ok()?;
-        Some(Self { function, address, timeout: Duration::from_micros(micros.parse().ok()?), key, old, value })
+        let timeout = Duration::from_micros(micros.parse().ok()?);
+        Some(Self { function, address, timeout, key, old, value, delivered: RefCell::default() })
     }
+
+    /// Returns the keys that a call for several keys reads.
+    fn keys(&self) -> Vec<&'a str> {
+        list(self.key).collect()
+    }
+
+    /// Returns the keys and the values that a call for several keys writes.
+    fn writes(&self) -> Vec<(&'a str, &'a str)> {
+        list(self.old).zip(list(self.value)).collect()
+    }
+
+    fn deliver(&self, element: &str) {
+        self.delivered.borrow_mut().push(element.to_owned());
+    }
+}
+
+/// Returns the items of an argument such as `[k0,k1]`.
+fn list(argument: &str) -> impl Iterator<Item = &str> {
+    argument.split(['[', ',', ']']).filter(|item| !item.is_empty())
+}
+
+fn hex(bytes: impl AsRef<[u8]>) -> String {
+    bytes
+        .as_ref()
+        .iter()
+        .flat_map(|byte| [byte >> 4, byte & 15])
+        .filter_map(|digit| char::from_digit(digit.into(), 16))
+        .collect()
 }
 
 struct Reply {
@@ -44,6 +76,26 @@ impl Reply {
 
     fn value(value: Option<impl AsRef<[u8]>>) -> Self {
         Self { kind: "value", text: value.map(|value| value.as_ref().to_vec()).unwrap_or_default() }
+    }
+
+    fn values(values: impl IntoIterator<Item = (impl AsRef<[u8]>, impl AsRef<[u8]>)>) -> Self {
+        let pairs = Vec::from_iter(values.into_iter().map(|(key, value)| format!("{}={}", hex(key), hex(value))));
+        Self { kind: "values", text: pairs.join(" ").into() }
+    }
+
+    fn keys(keys: impl IntoIterator<Item = impl AsRef<[u8]>>) -> Self {
+        Self::values(keys.into_iter().map(|key| (key, "")))
+    }
+
+    /// Turns the end of a subscription into its reply. An SDK can wait for a server that is down, so silence is no
+    /// empty log.
+    fn subscribed(elements: &[String], result: Result<Self, Self>, is_due: bool) -> Self {
+        match result {
+            Err(error) if elements.is_empty() => error,
+            Ok(_) if elements.is_empty() => Self::error(false, "no element has arrived"),
+            Err(_) if !is_due => Self { kind: "partial", text: elements.join("\n").into() },
+            _ => Self::value(Some(elements.join("\n"))),
+        }
     }
 
     fn swapped(is_swapped: bool) -> Self {
@@ -109,7 +161,12 @@ fn serve<Client>(
             kept_client = Some(client);
             Ok::<Reply, Reply>(reply)
         };
-        let (Ok(Reply { kind, text }) | Err(Reply { kind, text })) = attempt();
+        let Reply { kind, text } = match attempt() {
+            result if call.function == "subscribe" => {
+                Reply::subscribed(&call.delivered.borrow(), result, Instant::now() >= deadline)
+            }
+            Ok(reply) | Err(reply) => reply,
+        };
 
         let head = format!("{kind} {}\n", text.len());
         if link.write_all(&[head.as_bytes(), &text].concat()).is_err() {

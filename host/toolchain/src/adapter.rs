@@ -1,35 +1,60 @@
 //! Checks the functions of an *adapter*: a small library of the user, through which raftbox's client calls servers
-//! whose API it does not know. It has `read` and `write`, and can have `connect`, `cas`, `delete` and `rejected`.
+//! whose API it does not know. It has a function for each operation, such as `read` and `write`.
 //!
 //! The library uses nothing of raftbox, so it compiles anywhere. `go::adapter` and `rust::adapter` find its functions
 //! by their names, check them here, and add a `main` that calls them.
 
 use raftbox_programs::ProgramError;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::path::Path;
+
+/// The functions of an adapter, by their names in Rust. `rejected` says whether an error proves that the operation had
+/// no effect.
+const FUNCTIONS: [&str; 15] = [
+    "connect",
+    "read",
+    "write",
+    "cas",
+    "delete",
+    "rejected",
+    "write_many",
+    "read_many",
+    "read_all",
+    "list_keys",
+    "transact",
+    "subscribe",
+    "acquire",
+    "renew",
+    "release",
+];
 
 /// The names of the functions in one language.
 pub(crate) struct Names {
-    pub(crate) connect: &'static str,
-    pub(crate) read: &'static str,
-    pub(crate) write: &'static str,
-    pub(crate) cas: &'static str,
-    pub(crate) delete: &'static str,
-    /// The function that says whether an error proves that the operation had no effect.
-    pub(crate) rejected: &'static str,
+    /// Turns the name of a function in Rust into that in this language.
+    pub(crate) spell: fn(&str) -> String,
     /// Describes how a function must be declared for raftbox to find it. It follows "it is no" in a warning.
     pub(crate) form: &'static str,
     /// The declarations of all these functions, for errors.
     pub(crate) signatures: &'static str,
 }
 
-/// The optional operations that an adapter has.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+/// The functions that an adapter has, by their names in Rust.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Operations {
-    /// Whether it can compare-and-set.
-    pub has_cas: bool,
-    /// Whether it can delete.
-    pub has_delete: bool,
+    functions: BTreeSet<String>,
+}
+
+impl Operations {
+    /// Whether the adapter has a function, such as `read_many`.
+    #[must_use]
+    pub fn has(&self, function: &str) -> bool {
+        self.functions.contains(function)
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &'static str> {
+        FUNCTIONS.into_iter().filter(|function| self.has(function))
+    }
 }
 
 impl Names {
@@ -43,30 +68,39 @@ impl Names {
         is_declared: &dyn Fn(&str) -> bool,
     ) -> Result<(Operations, Vec<String>), ProgramError> {
         let location = location.display();
-        if let Some(name) = [self.read, self.write].into_iter().find(|name| !functions.contains(name)) {
+        let found = FUNCTIONS.into_iter().filter(|function| functions.contains(&(self.spell)(function).as_str()));
+        let operations = Operations { functions: found.map(str::to_owned).collect() };
+
+        let needed = if operations.has("acquire") {
+            ["acquire", "release"]
+        } else if operations.has("subscribe") {
+            ["subscribe", "write"]
+        } else {
+            ["read", "write"]
+        };
+        if let Some(function) = needed.into_iter().find(|function| !operations.has(function)) {
+            let name = (self.spell)(function);
             return Err(self.with_signatures(&format!("{location}: the adapter lacks the public function `{name}`")));
         }
 
         // A misspelt name would leave its operation untested.
-        let known = [self.connect, self.read, self.write, self.cas, self.delete, self.rejected];
+        let known = FUNCTIONS.map(self.spell);
         let mut warnings = Vec::new();
-        for name in functions.iter().filter(|name| !known.contains(name)) {
+        for name in functions.iter().filter(|name| !known.iter().any(|known| known == *name)) {
             warnings.push(format!("raftbox never calls `{name}` in {location}; an adapter has {}", known.join(", ")));
         }
-        for name in known.iter().filter(|name| !functions.contains(name) && is_declared(name)) {
+        for name in known.iter().filter(|name| !functions.contains(&name.as_str()) && is_declared(name)) {
             warnings.push(format!("raftbox never calls `{name}` in {location}, because it is no {}", self.form));
         }
-
-        let operations =
-            Operations { has_cas: functions.contains(&self.cas), has_delete: functions.contains(&self.delete) };
         Ok((operations, warnings))
     }
 
     /// Adds the declarations that raftbox expects to an error.
     pub(crate) fn with_signatures(&self, error: &str) -> ProgramError {
-        let Self { read, write, signatures, .. } = self;
+        let [read, write] = ["read", "write"].map(self.spell);
+        let signatures = self.signatures;
         ProgramError(format!(
-            "{error}\nnote: an adapter needs `{read}` and `{write}`, and can have the others:\n{signatures}"
+            "{error}\nnote: an adapter for keys needs `{read}` and `{write}`, and can have the others:\n{signatures}"
         ))
     }
 }

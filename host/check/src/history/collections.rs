@@ -9,6 +9,7 @@
 //! |---|---|
 //! | list | a text, to which each element is appended |
 //! | lock | a register with its owner, which changes by compare-and-set |
+//! | lock that expires | see `leases` |
 //! | set, queue, long list | a register for each element |
 //!
 //! Registers of single elements cannot express a whole set or queue. So `growing` and `queue` decide, and the registers
@@ -24,6 +25,9 @@
 //! ```
 
 mod growing;
+mod leases;
+#[cfg(test)]
+mod promise_tests;
 mod queue;
 #[cfg(test)]
 mod tests;
@@ -31,6 +35,7 @@ mod tests;
 use super::entry::{Entry, EntryType};
 use super::form::{Form, Mistake, quoted, text};
 use super::pairing::Pair;
+use super::promises::{Promises, StaleReads};
 use super::scope::{Model, Object};
 use super::{Answer, Call, Operation};
 use raftbox_event::sorted::SharedSort as _;
@@ -42,6 +47,8 @@ pub(super) const FREE: &str = "free";
 const PRESENT: &str = "present";
 const QUEUED: &str = "queued";
 const TAKEN: &str = "taken";
+/// The answer to an operation that has changed a collection.
+const DONE: &str = "done";
 /// The start of the value of a held lock.
 const HELD: &str = "held";
 /// The start of the key of an element.
@@ -72,6 +79,7 @@ struct Elements {
     numbers: BTreeMap<String, usize>,
     /// In the order of their ends.
     outputs: Vec<Output>,
+    has_stale_reads: bool,
 }
 
 struct Element {
@@ -93,6 +101,8 @@ struct AdditionTimes {
 /// A read, dequeue or drain that succeeded.
 struct Output {
     pair: Pair,
+    /// The earliest time whose state it may return: that of its request, unless it may be stale.
+    earliest: usize,
     ended: usize,
     /// The numbers of the returned elements.
     elements: Vec<usize>,
@@ -141,10 +151,21 @@ impl Elements {
         })
     }
 
+    /// Lets each read return any earlier state, and a final read any state since the pause.
+    fn allow_stale_reads(&mut self, StaleReads { entries_before_pause, some_may_lag }: StaleReads) {
+        let is_final = |read: &Output| read.pair.asked >= entries_before_pause;
+        let largest_final = self.outputs.iter().filter(|read| is_final(read)).map(|read| read.elements.len()).max();
+        for read in &mut self.outputs {
+            let must_be_current = is_final(read) && (!some_may_lag || Some(read.elements.len()) == largest_final);
+            read.earliest = if must_be_current { entries_before_pause } else { 0 };
+        }
+        self.has_stale_reads = true;
+    }
+
     /// Whether the answers test anything: one has an element, or was requested after an element was acknowledged.
     fn are_observed(&self) -> bool {
         let first_acknowledged = self.by_number.iter().map(Element::first_acknowledged).min().unwrap_or(NEVER);
-        self.outputs.iter().any(|output| !output.elements.is_empty() || output.pair.asked > first_acknowledged)
+        self.outputs.iter().any(|output| !output.elements.is_empty() || output.earliest > first_acknowledged)
     }
 
     /// Returns the elements in the answer to a read, dequeue or drain.
@@ -193,7 +214,7 @@ fn operation_names(model: Model) -> &'static [&'static str] {
         Model::Set => &["add", "read", "get"],
         Model::List => &["append", "read", "get"],
         Model::Queue => &["enqueue", "dequeue", "drain"],
-        Model::Lock => &["acquire", "release"],
+        Model::Lock => &["acquire", "release", "renew"],
         Model::Register | Model::VersionedRegister => &[],
     }
 }
@@ -211,6 +232,7 @@ pub(super) fn rewrite(
     entries: &mut [Entry<'_>],
     pairs: &[Pair],
     has_list_transactions: bool,
+    promises: Promises,
 ) -> Result<Collections, Mistake> {
     let hints = HistoryHints {
         has_sets_or_lists: has_list_transactions || entries.iter().any(shows_elements),
@@ -238,11 +260,16 @@ pub(super) fn rewrite(
         }
 
         // An object is *observed* if its answers could have been wrong.
-        let is_observed = if model == Model::Lock {
+        let is_observed = if model == Model::Lock && collection.has_leases() {
+            collection.rewrite_leases(promises.entries_with_true_clocks.unwrap_or(NEVER))?
+        } else if model == Model::Lock {
             collection.rewrite_lock()?;
             pairs.len() > 1 && pairs.iter().any(|pair| collection.ok_entry(*pair).is_some())
         } else {
-            let elements = collection.collect_elements(model)?;
+            let mut elements = collection.collect_elements(model)?;
+            if let Some(stale_reads) = promises.stale_reads.filter(|_| model != Model::Queue) {
+                elements.allow_stale_reads(stale_reads);
+            }
             if let Err(queue::Undecided) = collection.rewrite_elements(model, &elements) {
                 result.undecided = Some(key.clone());
             }
@@ -256,10 +283,13 @@ pub(super) fn rewrite(
 /// An `Operation` has no field for its kind of collection. So these methods infer that from the values
 /// that this module wrote.
 impl Operation {
-    /// Returns the name that its client used, if it changes a set, a queue or a lock. The second text is the reason to
-    /// give if no order can have this operation. It is empty for an addition, which always fits.
+    /// Returns the name that its client used, if it changes a set, a queue or a lock, or lists keys. The second text is
+    /// the reason to give if no order can have this operation. It is empty for an addition, which always fits.
     #[must_use]
     pub fn on_collection(&self) -> Option<(String, &'static str)> {
+        if self.is_listing() {
+            return Some(("listing".into(), "that key had no value"));
+        }
         // Only a real register answers in this way.
         if matches!(self.answered, Some((_, Answer::Swapped(false)))) {
             return None;
@@ -277,16 +307,35 @@ impl Operation {
             ("", PRESENT) if is_element => ("add".into(), ""),
             ("", QUEUED) if is_element => ("enqueue".into(), ""),
             (QUEUED, TAKEN) if is_element => ("dequeue".into(), "that element was dequeued twice"),
+            (_, words) if let Some(call) = words.strip_prefix(leases::GRANTED) => {
+                (raftbox_event::printable(call).into_owned(), "the lease of another owner had not ended")
+            }
+            (FREE, words) if let Some(call) = words.strip_prefix(leases::REFUSED) => {
+                (raftbox_event::printable(call).into_owned(), "the lease of that owner had not ended")
+            }
             (FREE, held) => (format!("acquire{}", by_owner(held)?), "the lock was not free"),
             (held, FREE) => (format!("release{}", by_owner(held)?), "that owner did not hold the lock"),
             _ => return None,
         })
     }
 
+    /// Returns the answer of an operation [on a collection](Self::on_collection), and a verb for that result.
+    #[must_use]
+    pub fn result_on_collection(&self) -> (&'static str, &'static str) {
+        match &self.call {
+            _ if self.is_listing() => ("listed", "returned the key"),
+            Call::CompareAndSet(_, words) if words.starts_with(leases::REFUSED.as_bytes()) => {
+                ("a mismatch", "was refused")
+            }
+            _ => (DONE, "succeeded"),
+        }
+    }
+
     /// Whether its answer only says that it is done.
     #[must_use]
     pub fn is_acknowledged(&self) -> bool {
-        self.answered.as_ref().is_some_and(|(_, answer)| *answer == Answer::Done || self.on_collection().is_some())
+        let is_done_on_collection = || self.on_collection().is_some() && self.result_on_collection().0 == DONE;
+        self.answered.as_ref().is_some_and(|(_, answer)| *answer == Answer::Done || is_done_on_collection())
     }
 
     /// Returns its call and its answer, in the words of its client.
@@ -294,7 +343,7 @@ impl Operation {
     pub fn words(&self) -> (String, Option<String>) {
         let answer = self.answered.as_ref().map(|(_, answer)| answer);
         match self.on_collection() {
-            Some((call, _)) => (call, answer.map(|_| Answer::Done.to_string())),
+            Some((call, _)) => (call, answer.map(|_| self.result_on_collection().0.to_owned())),
             None => (self.call.to_string(), answer.map(Answer::to_string)),
         }
     }
@@ -424,7 +473,7 @@ impl<'a> Collection<'a, '_> {
                 collected.by_number[*element].times_returned += 1;
             }
             let finds_empty = elements.is_empty() || answer.f == "drain";
-            collected.outputs.push(Output { pair, ended, elements, finds_empty });
+            collected.outputs.push(Output { pair, earliest: pair.asked, ended, elements, finds_empty });
         }
         collected.outputs.shared_sort_by_key(|output| output.ended);
         Ok(collected)
@@ -490,7 +539,8 @@ impl<'a> Collection<'a, '_> {
 
     /// Rewrites a set, a list or a queue. An undecided queue is rewritten too, without an anomaly.
     fn rewrite_elements(&mut self, model: Model, elements: &Elements) -> Result<(), queue::Undecided> {
-        let is_list = model == Model::List;
+        // A text cannot express a stale read.
+        let is_list = model == Model::List && !elements.has_stale_reads;
         if is_list && elements.by_number.len() <= TEXT_ELEMENTS_MAX {
             self.rewrite_as_text(elements);
             return Ok(());

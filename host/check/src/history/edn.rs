@@ -14,6 +14,7 @@
 
 use super::collections::Collections;
 use super::linearizability::Initial;
+use super::promises::Promises;
 use super::scope::{LeftOut, Model};
 use super::transactions::reader::{self, Unreadable, needs_transactions};
 use super::transactions::{Isolation, Transactions};
@@ -195,7 +196,13 @@ pub fn parse(text: &str) -> Result<Recorded, Mistake> {
 /// The first mistake.
 pub fn parse_for(text: &str, isolation: Isolation) -> Result<Recorded, Mistake> {
     let is_ours = is_written_by_raftbox(text);
-    build(read_any_format(text)?, is_ours, Order::AsWritten, Trust::USUAL, isolation)
+    build(
+        read_any_format(text)?,
+        is_ours,
+        Order::AsWritten,
+        Trust::USUAL,
+        Promises { isolation, ..Promises::default() },
+    )
 }
 
 /// Reads a history, and sorts its entries if their times contradict their [order](Recorded::order).
@@ -210,19 +217,19 @@ pub fn parse_by_time(text: &str, isolation: Isolation) -> Result<Recorded, Mista
         return Err(Mistake { line: *line, what: format!("the time seems to go back to {time}; {what}") });
     }
     let order = times::sort_if_needed(&mut parsed.entries);
-    build(parsed, is_written_by_raftbox(text), order, Trust::USUAL, isolation)
+    build(parsed, is_written_by_raftbox(text), order, Trust::USUAL, Promises { isolation, ..Promises::default() })
 }
 
 /// Reads the lines of JSON that programs have printed. The web page calls only this reader, so its WebAssembly module
 /// needs no code for the other formats.
 pub fn parse_printed(text: &str) -> Result<Recorded, Mistake> {
-    parse_printed_trusting(text, Trust::USUAL, Isolation::default())
+    parse_printed_trusting(text, Trust::USUAL, Promises::default())
 }
 
 /// Like [`parse_printed`], with more or less trust in the guesses of the client.
-pub(crate) fn parse_printed_trusting(text: &str, trust: Trust<'_>, isolation: Isolation) -> Result<Recorded, Mistake> {
+pub(crate) fn parse_printed_trusting(text: &str, trust: Trust<'_>, promises: Promises) -> Result<Recorded, Mistake> {
     let is_ours = false;
-    build(maps::read_entries(text, form::Syntax::Json)?, is_ours, Order::AsWritten, trust, isolation)
+    build(maps::read_entries(text, form::Syntax::Json)?, is_ours, Order::AsWritten, trust, promises)
 }
 
 /// Returns each operation that has failed by an assumed status in printed lines, as its name and that status.
@@ -253,8 +260,9 @@ fn build(
     is_ours: bool,
     order: Order,
     trust: Trust<'_>,
-    isolation: Isolation,
+    promises: Promises,
 ) -> Result<Recorded, Mistake> {
+    let isolation = promises.isolation;
     let entry::Entries { mut entries, ignored, are_pairs, has_versions, mut left_out, .. } = parsed;
     if entries.is_empty() {
         return Err(match ignored {
@@ -302,9 +310,6 @@ fn build(
         return Ok(recorded);
     }
 
-    if !has_transactions {
-        recorded.collections = collections::rewrite(&mut entries, &pairs, has_list_transactions)?;
-    }
     for entry in &mut entries {
         entry.fail_means_mismatch |= entry.mismatch.is_some_and(|mismatch| mismatch <= trust.mismatch);
     }
@@ -313,6 +318,7 @@ fn build(
         return Ok(recorded);
     }
 
+    recorded.collections = collections::rewrite(&mut entries, &pairs, has_list_transactions, promises)?;
     (recorded.history, recorded.failed) = pairing::build_history(&entries, &pairs)?;
     if !is_ours {
         pairing::drop_echoes(&mut recorded.history.operations, &mut recorded.left_out);

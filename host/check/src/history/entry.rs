@@ -18,7 +18,7 @@ use std::borrow::Cow;
 use std::fmt;
 
 /// The names of all operations.
-pub(super) const OPERATION_NAMES: [&str; 16] = [
+pub(super) const OPERATION_NAMES: [&str; 17] = [
     "read",
     "get",
     "write",
@@ -33,6 +33,7 @@ pub(super) const OPERATION_NAMES: [&str; 16] = [
     "dequeue",
     "drain",
     "acquire",
+    "renew",
     "release",
     "txn",
 ];
@@ -54,6 +55,8 @@ pub(super) struct Entry<'a> {
     pub(super) mismatch: Option<Mismatch>,
     /// The optional field `assumed_status`: the HTTP status by whose usual meaning a client has chosen `:fail`.
     pub(super) assumed_status: Option<u16>,
+    /// The optional field `lease`: the nanoseconds for which a lock is granted.
+    pub(super) lease: Option<u64>,
     /// The optional fields `time` and `index`, by which entries can be ordered.
     pub(super) time: Option<Time>,
     pub(super) index: Option<Time>,
@@ -158,7 +161,7 @@ impl Entry<'_> {
             // It can return the deleted value.
             "delete" => true,
             // A lock without owners can return a token. But `false` may mean that the operation has failed.
-            "acquire" | "release" => request.value == Form::Nil && self.value != Form::Word("false"),
+            "acquire" | "renew" | "release" => request.value == Form::Nil && self.value != Form::Word("false"),
             _ => false,
         };
         may_return_extra && self.kind == EntryType::Ok && !self.is_plain_acknowledgement(request)
@@ -270,6 +273,10 @@ pub(super) struct Time {
 impl Time {
     /// The end of an operation that timed out: Go's `math.MaxInt64`.
     pub(super) const NEVER: Self = Self { whole: (1 << 63) - 1, fraction: 0 };
+
+    pub(super) fn as_whole_number(self) -> Option<u64> {
+        self.whole.try_into().ok().filter(|_| self.fraction == 0)
+    }
 
     /// Parses a number from 0, or a time of UTC such as `2026-01-01T10:00:00.25Z`.
     pub(super) fn parse(form: &Form<'_>) -> Option<Self> {

@@ -71,6 +71,7 @@ fn parse_line(text: &str, line: u64) -> Result<ParsedLine<'_>, Mistake> {
                 fail_means_mismatch: !has_error && is_old_log(prefix),
                 mismatch: None,
                 assumed_status: None,
+                lease: None,
                 time: None,
                 index: None,
             })

@@ -98,13 +98,13 @@ fn take_mismatch(fields: &mut Fields<'_>) -> Option<Mismatch> {
     Some(mismatch)
 }
 
-/// Removes the field `assumed_status`, if it has a status.
-fn take_assumed_status(fields: &mut Fields<'_>) -> Option<u16> {
-    let position = fields.iter().position(|(name, _)| name.name() == Some("assumed_status"))?;
+/// Removes a field, if it has such a number.
+fn take_number<Number: std::str::FromStr>(fields: &mut Fields<'_>, wanted: &str) -> Option<Number> {
+    let position = fields.iter().position(|(name, _)| name.name() == Some(wanted))?;
     let Form::Number(digits) = &fields[position].1 else { return None };
-    let status = digits.parse().ok()?;
+    let number = digits.parse().ok()?;
     fields.remove(position);
-    Some(status)
+    Some(number)
 }
 
 /// The names and the values of the fields of a map.
@@ -156,9 +156,11 @@ fn add_entry<'a>(parsed: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<
         None => return Err("this entry has no f, for example read or write".into()),
     };
 
-    let can_mismatch = kind == EntryType::Fail && matches!(&*f, "cas" | "acquire" | "release");
+    let can_mismatch = kind == EntryType::Fail && matches!(&*f, "cas" | "acquire" | "renew" | "release");
     let mismatch = if can_mismatch { take_mismatch(&mut other_fields) } else { None };
-    let assumed_status = if kind == EntryType::Fail { take_assumed_status(&mut other_fields) } else { None };
+    let assumed_status = if kind == EntryType::Fail { take_number(&mut other_fields, "assumed_status") } else { None };
+    let is_on_lock = matches!(&*f, "acquire" | "renew" | "release");
+    let lease = if is_on_lock { take_number(&mut other_fields, "lease") } else { None };
 
     let returns_value = kind == EntryType::Ok && matches!(&*f, "read" | "get" | "dequeue" | "drain");
     let missing =
@@ -196,6 +198,7 @@ fn add_entry<'a>(parsed: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<
         fail_means_mismatch: false,
         mismatch,
         assumed_status,
+        lease,
         time,
         index,
     });

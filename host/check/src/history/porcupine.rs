@@ -180,6 +180,7 @@ impl<'a> Operation<'a> {
             fail_means_mismatch: false,
             mismatch: None,
             assumed_status: None,
+            lease: None,
             time,
             index: None,
         };

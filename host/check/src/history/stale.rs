@@ -20,12 +20,15 @@ use std::collections::{BTreeMap, BTreeSet};
 ///
 /// If `some_may_lag`, one current read of each key suffices, because a history does not name the server of a read.
 pub(crate) fn without_allowed_reads(operations: &[Operation], pause: u64, some_may_lag: bool) -> Vec<Operation> {
-    // The time of its request identifies an operation.
+    // The projections of a transaction have the same time, so only a key and a time identify an operation.
     let mut allowed = BTreeSet::new();
-    for (_, indexes) in by_key(operations) {
-        allowed.extend(allowed_reads(indexes.iter().map(|index| &operations[*index]), pause, some_may_lag));
+    for (key, indexes) in by_key(operations) {
+        let starts = allowed_reads(indexes.iter().map(|index| &operations[*index]), pause, some_may_lag);
+        allowed.extend(starts.into_iter().map(|start| (key, start)));
     }
-    operations.iter().filter(|operation| !allowed.contains(&operation.asked)).cloned().collect()
+    let is_allowed =
+        |operation: &Operation| operation.is_listing() || allowed.contains(&(&operation.key, operation.asked));
+    operations.iter().filter(|operation| !is_allowed(operation)).cloned().collect()
 }
 
 /// The time from the first to the last write of one value.

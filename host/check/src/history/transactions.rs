@@ -182,6 +182,8 @@ enum Step {
     ReadList(KeyId, Vec<ValueId>),
     /// A read in a transaction that has not succeeded.
     ReadUnanswered(KeyId),
+    /// A listing has this key, so the key has some value. Only the check of linearizability judges that.
+    Listed(KeyId),
     /// A write to a register. A delete writes the absent value.
     Write(ValueId),
     Append(ValueId),

@@ -15,6 +15,7 @@ use super::{Clients, HISTORY, ISOLATION};
 use crate::history::entry::{EntryType, Mismatch, Trust};
 use crate::history::judgement::{InconclusiveReason, Judgement};
 use crate::history::linearizability::{Counterexample, Options, Verdict};
+use crate::history::promises::{Promises, StaleReads};
 use crate::history::transactions::{Explanation, Isolation};
 use crate::history::{Answer, Call, History, Operation, edn, shown, stale};
 use crate::linearizability::{count_answers, wrong_answer_breach};
@@ -92,6 +93,8 @@ pub(super) struct PrintedHistory {
     /// Set if reads may be stale. The client then pauses before its final reads, and this time lies in that pause.
     pub(super) final_reads_after: Option<Micros>,
     pub(super) isolation: Isolation,
+    /// The number of entries before the first fault of a clock.
+    entries_with_true_clocks: Option<usize>,
 }
 
 impl PrintedHistory {
@@ -102,6 +105,18 @@ impl PrintedHistory {
     /// Makes the result inconclusive, because the client cannot use the servers, or an entry is unreadable.
     pub(super) fn give_up(&mut self, reason: &str) {
         self.inconclusive_reason.get_or_insert_with(|| printable(reason).into_owned());
+    }
+
+    pub(super) fn record_clock_fault(&mut self) {
+        self.entries_with_true_clocks.get_or_insert(self.entries.len());
+    }
+
+    /// Counts the requests for leases that follow a fault of a clock.
+    pub(super) fn unjudged_leases(&self) -> usize {
+        let late_entries = self.entries.iter().skip(self.entries_with_true_clocks.unwrap_or(usize::MAX));
+        late_entries
+            .filter(|entry| entry.line.contains("\"lease\":") && entry_type(&entry.line) == Some(EntryType::Invoke))
+            .count()
     }
 
     pub(super) fn len(&self) -> usize {
@@ -164,7 +179,8 @@ impl PrintedHistory {
             let reason = format!("the history cannot be judged: {}: {}", seconds(moment.at), printable(&mistake.what));
             Some(JudgedHistory::without_operations(Ruling::new(HISTORY, Status::Unknown(reason))))
         };
-        let mut recorded = match edn::parse_printed_trusting(&self.text(), trust, self.isolation) {
+        let promises = self.promises(some_may_lag);
+        let mut recorded = match edn::parse_printed_trusting(&self.text(), trust, promises) {
             Ok(recorded) => recorded,
             Err(mistake) => return without_result(&mistake),
         };
@@ -172,7 +188,7 @@ impl PrintedHistory {
             return without_result(mistake);
         }
 
-        let unfiltered = self.remove_allowed_stale_reads(&mut recorded.history, some_may_lag);
+        let unfiltered = remove_allowed_stale_reads(&mut recorded, promises);
         if let Some(transactions) = &mut recorded.transactions {
             transactions.allows_stale_reads = self.final_reads_after.is_some();
         }
@@ -232,12 +248,12 @@ impl PrintedHistory {
         breach
     }
 
-    /// If reads may be stale, this removes the allowed ones from the history, and returns its original operations.
-    fn remove_allowed_stale_reads(&self, history: &mut History, some_may_lag: bool) -> Option<Vec<Operation>> {
-        let pause_at = self.final_reads_after?;
-        let lines_before_pause = self.entries.partition_point(|entry| entry.moment.at < pause_at);
-        let remaining = stale::without_allowed_reads(&history.operations, lines_before_pause as u64, some_may_lag);
-        Some(std::mem::replace(&mut history.operations, remaining))
+    fn promises(&self, some_may_lag: bool) -> Promises {
+        let stale_reads = self.final_reads_after.map(|pause_at| {
+            let entries_before_pause = self.entries.partition_point(|entry| entry.moment.at < pause_at);
+            StaleReads { entries_before_pause, some_may_lag }
+        });
+        Promises { isolation: self.isolation, stale_reads, entries_with_true_clocks: self.entries_with_true_clocks }
     }
 
     /// Returns the violation for an impossible answer, at the event that printed this answer.
@@ -312,6 +328,16 @@ impl PrintedHistory {
     fn last_event(&self) -> EventRef {
         self.entries.last().expect("a judged history has entries").moment
     }
+}
+
+/// If reads of registers may be stale, this removes the allowed ones from a history, and returns its original
+/// operations.
+fn remove_allowed_stale_reads(recorded: &mut edn::Recorded, promises: Promises) -> Option<Vec<Operation>> {
+    let StaleReads { entries_before_pause, some_may_lag } =
+        promises.stale_reads.filter(|_| !recorded.has_collections())?;
+    let operations = &mut recorded.history.operations;
+    let remaining = stale::without_allowed_reads(operations, entries_before_pause as u64, some_may_lag);
+    Some(std::mem::replace(operations, remaining))
 }
 
 /// Judges a history. If it has an anomaly and also a key that is not linearizable, the result has the earlier of them.

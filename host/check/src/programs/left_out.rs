@@ -37,6 +37,11 @@ impl Programs {
             parts.push(UnjudgedPart { name: "stale servers at the end", count: 1, why });
         }
 
+        if let count @ 1.. = self.history.unjudged_leases() {
+            let why = "a lease needs true clocks".into();
+            parts.push(UnjudgedPart { name: "leases after a fault of clocks", count: count as u64, why });
+        }
+
         let unseen = self.servers_without_follower();
         if let Some(node) = unseen.iter().next() {
             let why = format!(

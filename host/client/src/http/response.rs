@@ -37,6 +37,18 @@ pub(crate) fn response(mut bytes: &[u8], is_closed: bool) -> Result<Option<(u16,
     }
 }
 
+/// Returns the value of a header of a complete response.
+pub(crate) fn header(bytes: &[u8], name: &str) -> Option<String> {
+    let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+    let mut head = httparse::Response::new(&mut headers);
+    let Status::Complete(end) = head.parse(bytes).ok()? else { return None };
+    if let Some(100..200) = head.code {
+        return header(&bytes[end..], name);
+    }
+    let found = head.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name))?;
+    Some(String::from_utf8_lossy(found.value).into_owned())
+}
+
 /// Removes the complete chunks from the start of a streaming body, and returns their content.
 ///
 /// Returns `None` if the stream is malformed, or if it has ended and no content is left.

@@ -9,6 +9,7 @@
 //! ```
 
 use crate::operation::{Action, Operation, Reply};
+use crate::place::decode_base64;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::{Value, json};
@@ -22,11 +23,12 @@ pub(super) fn path_and_body(operation: Operation, value_text: &dyn Fn(u64) -> St
     match operation.action {
         Action::Delete => ("/v3/kv/deleterange", json!({ "key": key })),
         Action::Read => ("/v3/kv/range", json!({ "key": key })),
-        Action::Write(new) | Action::Acquire(new) => ("/v3/kv/put", put(new)),
+        Action::Write(new) => ("/v3/kv/put", put(new)),
         Action::Cas(old, new) => {
             let compare = json!({ "key": key, "target": "VALUE", "value": encode_value(old) });
             ("/v3/kv/txn", json!({ "compare": [compare], "success": [{ "request_put": put(new) }] }))
         }
+        other => unreachable!("the client for etcd has only registers, and no {other:?}"),
     }
 }
 
@@ -41,15 +43,8 @@ pub(super) fn parse_reply(action: Action, status: u16, body: &str) -> Reply {
     }
 
     match action {
-        Action::Read => Reply::Value(body["kvs"][0]["value"].as_str().map(decode_value)),
+        Action::Read => Reply::Value(body["kvs"][0]["value"].as_str().map(decode_base64)),
         Action::Cas(..) if body["succeeded"] != true => Reply::Mismatch,
         _ => Reply::Done,
-    }
-}
-
-fn decode_value(base64: &str) -> String {
-    match BASE64_STANDARD.decode(base64) {
-        Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
-        Err(_) => format!("no base64: {base64}"),
     }
 }

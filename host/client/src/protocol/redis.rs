@@ -22,6 +22,7 @@ const CRLF: &[u8] = b"\r\n";
 enum Frame {
     Nil,
     Text(String),
+    Array(Vec<Option<String>>),
     /// The first line of an error, or of a frame that the client does not support.
     Error(String),
 }
@@ -75,6 +76,7 @@ pub(super) fn parse_reply(action: Action, mut bytes: &[u8]) -> Option<(Reply, St
     let value = match take_frame(&mut bytes, Nesting::TopLevel)? {
         Frame::Nil => None,
         Frame::Text(text) => Some(text),
+        Frame::Array(elements) => Some(Vec::from_iter(elements.into_iter().flatten()).join(" ")),
         Frame::Error(line) => return Some(classify_error(line)),
     };
 
@@ -87,6 +89,15 @@ pub(super) fn parse_reply(action: Action, mut bytes: &[u8]) -> Option<(Reply, St
         Reply::Done
     };
     Some((reply, text))
+}
+
+/// Returns a complete reply as JSON, which keeps the position of each nil in an array.
+pub(super) fn reply_as_json(mut bytes: &[u8]) -> Option<String> {
+    Some(match take_frame(&mut bytes, Nesting::TopLevel)? {
+        Frame::Nil => "[]".into(),
+        Frame::Text(text) | Frame::Error(text) => text,
+        Frame::Array(elements) => serde_json::json!(elements).to_string(),
+    })
 }
 
 /// Returns the meaning of an error and its text. Only a known rejection shows that the command had no effect.
@@ -121,15 +132,15 @@ fn take_frame(bytes: &mut &[u8], nesting: Nesting) -> Option<Frame> {
     }
 }
 
-/// Parses the elements of an array, and joins them with spaces. An error among them becomes the result.
+/// Parses the elements of an array. An error among them becomes the result.
 fn take_array(bytes: &mut &[u8], count: u32) -> Option<Frame> {
     let mut elements = Vec::new();
     for _ in 0..count {
         match take_frame(bytes, Nesting::InArray)? {
-            Frame::Nil => {}
-            Frame::Text(text) => elements.push(text),
-            error @ Frame::Error(_) => return Some(error),
+            Frame::Nil => elements.push(None),
+            Frame::Text(text) => elements.push(Some(text)),
+            error => return Some(error),
         }
     }
-    Some(Frame::Text(elements.join(" ")))
+    Some(Frame::Array(elements))
 }

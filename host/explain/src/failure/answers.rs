@@ -235,7 +235,8 @@ fn describe_violation(
     // An operation on a set, a queue or a lock brings its own reason.
     if let Some((_, reason)) = culprit.operation.on_collection() {
         let at_server = server.map(|server| format!(" at S{server}")).unwrap_or_default();
-        return format!("{name} succeeded{at_server}, but {reason}");
+        let (_, result) = culprit.operation.result_on_collection();
+        return format!("{name} {result}{at_server}, but {reason}");
     }
 
     // Appends and increments make values that no single operation wrote. So only a register's value needs a source.

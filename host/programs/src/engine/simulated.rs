@@ -32,6 +32,7 @@ use raftbox_observe::census::Census;
 use raftbox_observe::facts;
 use raftbox_observe::host_line::MachineLimit;
 use raftbox_observe::roster::Roster;
+use raftbox_observe::setup_state::SetupState;
 use raftbox_scenario::DiskRules;
 use raftbox_sim::engine::{self, Host as _};
 use raftbox_sim::world::turn::Turn;
@@ -438,6 +439,10 @@ impl Machine for SimulatedMachine {
 
     fn note_failed_lookup(&mut self, peer: NodeId, failure: LookupFailure) {
         self.turn().note_failed_lookup(peer, failure);
+    }
+
+    fn setup_state(&mut self) -> Option<&mut SetupState> {
+        Some(&mut self.turn().setup_state)
     }
 
     fn take_hosts_change(&mut self) -> Option<HostsChange> {

@@ -22,6 +22,7 @@ use raftbox_event::{FileCall, Lever, LookupFailure, NodeId, Order, Resolution, S
 use raftbox_observe::census::Census;
 use raftbox_observe::host_line::MachineLimit;
 use raftbox_observe::roster::Roster;
+use raftbox_observe::setup_state::SetupState;
 use std::any::Any;
 use std::ops::Range;
 
@@ -170,6 +171,11 @@ pub(crate) trait Machine: Any + Send {
 
     /// Returns the members of the cluster.
     fn roster(&self) -> Option<&Roster> {
+        None
+    }
+
+    /// Returns the state that the setup of the cluster shares with the built-in clients.
+    fn setup_state(&mut self) -> Option<&mut SetupState> {
         None
     }
 

@@ -127,7 +127,7 @@ impl Scenario {
             hosts.check(self.nodes)?;
         }
         if let Some(client) = &self.client {
-            client.check_shared_keys().map_err(|mistake| mistake.in_table(ProgramKey::Client))?;
+            client.check_shared_keys(self).map_err(|mistake| mistake.in_table(ProgramKey::Client))?;
         }
         #[cfg(not(target_family = "wasm"))]
         self.check_operator()?;
@@ -202,12 +202,13 @@ impl Program {
     fn check_source(&self, table: ProgramKey) -> Checked {
         let source_count = self.sources().count();
         let may_have_request = table == ProgramKey::Setup && source_count == 0;
-        if self.request.is_some() && !may_have_request {
-            return misplaced_key("request", "a [setup] without a program");
+        if !may_have_request {
+            let keys = [("request", self.request.is_some()), ("requests", !self.requests.is_empty())];
+            refuse_keys_of("a [setup] without a program", &keys)?;
         }
 
         let sends_requests =
-            matches!(table.top_level(), ProgramKey::Client | ProgramKey::Operator) || self.request.is_some();
+            matches!(table.top_level(), ProgramKey::Client | ProgramKey::Operator) || self.has_setup_requests();
         if self.protocol.is_some() && !sends_requests {
             return misplaced_key("protocol", "[client]");
         }

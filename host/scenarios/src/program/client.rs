@@ -17,6 +17,7 @@
 //! `Scenario::check_programs` calls [`Program::check_client`] for each table, and [`Program::check_shared_keys`] once.
 //! Each returns its first mistake, with the path of the key within the table.
 
+use super::batch::mentions;
 use super::check::{Machines, PORT_MAX, check_names, misplaced_key, refuse_keys_of};
 use super::{Program, ProgramKey, Source};
 use crate::Scenario;
@@ -28,6 +29,8 @@ use serde::{Deserialize, Serialize};
 
 /// The largest `padding`, in bytes.
 const PADDING_MAX: u64 = 256 << 10;
+/// A lease must fit into `settle` this many times: a new leader can start it afresh, and the client needs it once more.
+const LEASES_IN_SETTLE: u64 = 4;
 /// The shortest `every` of an administrative request: 10 ms.
 const ADMIN_INTERVAL_MIN: Span = Span(10_000);
 
@@ -59,6 +62,13 @@ keywords! {
         Lock = "lock",
         /// The client sends only `admin` and `state`, beside a client program of your own.
         None = "none",
+    }
+}
+
+impl Workload {
+    /// Whether it has reads that change nothing, and so can return an old state.
+    pub(super) fn may_have_stale_reads(self) -> bool {
+        matches!(self, Self::Register | Self::Set | Self::Log)
     }
 }
 
@@ -185,8 +195,11 @@ impl Program {
             return wrong_key("request", "expected a method and a path, for example \"POST /init\"");
         }
 
-        let workload = scenario.client.as_ref().and_then(|client| client.workload);
-        self.check_operations(workload.unwrap_or_default())
+        self.check_setup_requests(scenario)?;
+
+        let shared = scenario.client.as_ref().unwrap_or(self);
+        self.check_operations(shared)?;
+        self.check_batches(shared.workload.unwrap_or_default())
     }
 
     fn check_ports(&self, nodes: u32) -> Checked {
@@ -217,24 +230,28 @@ impl Program {
         Ok(())
     }
 
-    /// Checks the requests `read`, `write`, `cas` and `delete`.
-    fn check_operations(&self, workload: Workload) -> Checked {
+    /// Checks the requests `read`, `write`, `cas` and `delete`. `shared` is the table `[client]`.
+    fn check_operations(&self, shared: &Self) -> Checked {
+        let workload = shared.workload.unwrap_or_default();
         if workload != Workload::Register {
-            let keys = [
-                ("delete", self.delete.is_some()),
-                ("stale_reads", self.stale_reads),
-                ("isolation", self.isolation.is_some()),
-            ];
+            let keys = [("delete", self.delete.is_some()), ("isolation", self.isolation.is_some())];
             refuse_keys_of("a client for registers", &keys)?;
         }
+        if !workload.may_have_stale_reads() {
+            refuse_keys_of("a client for registers, a set or a log", &[("stale_reads", self.stale_reads)])?;
+        }
+        // A captured version takes the place of the old value, and a captured token that of the owner of a lock.
+        let captures = !shared.capture.is_empty();
+        let in_write: &[&str] = if captures && workload == Workload::Lock { &[] } else { &["value"] };
+        let in_cas: &[&str] = if captures { &["value"] } else { &["value", "old"] };
         let has_several_registers = workload == Workload::Register && self.keys != Some(1);
 
         // `delete = ""` means that the client never deletes.
         let delete = self.delete.as_deref().filter(|request| !request.is_empty());
         let operations: [(&str, Option<&str>, &[&str]); 4] = [
             ("read", self.read.as_deref(), &[]),
-            ("write", self.write.as_deref(), &["{value}"]),
-            ("cas", self.cas.as_deref(), &["{value}", "{old}"]),
+            ("write", self.write.as_deref(), in_write),
+            ("cas", self.cas.as_deref(), in_cas),
             ("delete", delete, &[]),
         ];
         for (key, request, needed_placeholders) in operations {
@@ -244,11 +261,11 @@ impl Program {
             if !matches!(self.protocol, Some(Http | Redis)) {
                 return misplaced_key(key, "a client for http or redis");
             }
-            if has_several_registers && !request.contains("{key}") {
+            if has_several_registers && !mentions(request, "key") {
                 return wrong_key(key, format!("{key} lacks {{key}}; for a single value, set keys = 1"));
             }
-            if let Some(placeholder) = needed_placeholders.iter().find(|needed| !request.contains(**needed)) {
-                return wrong_key(key, format!("{key} lacks {placeholder}"));
+            if let Some(name) = needed_placeholders.iter().find(|needed| !mentions(request, needed)) {
+                return wrong_key(key, format!("{key} lacks {{{name}}}"));
             }
             if self.protocol == Some(Http) && !has_path(request) {
                 return wrong_key(
@@ -278,6 +295,9 @@ impl Program {
             ("padding", self.padding.is_some(), ANY),
             ("workload", self.workload.is_some(), ANY),
             ("release", self.release.is_some(), WITH_TEMPLATES),
+            ("lease", self.lease.is_some(), USER_DEFINED),
+            ("renew", self.renew.is_some(), WITH_TEMPLATES),
+            ("capture", !self.capture.is_empty(), WITH_TEMPLATES),
             ("stale_reads", self.stale_reads, USER_DEFINED),
             ("state", self.state.is_some(), WITH_REQUESTS),
             ("admin", !self.admin.is_empty(), WITH_REQUESTS),
@@ -286,7 +306,7 @@ impl Program {
     }
 
     /// Checks the shared keys. `self` is the table `[client]`.
-    pub(super) fn check_shared_keys(&self) -> Checked {
+    pub(super) fn check_shared_keys(&self, scenario: &Scenario) -> Checked {
         let clients = || std::iter::once(self).chain(&self.other);
 
         // At least one client must be able to use each key.
@@ -297,13 +317,19 @@ impl Program {
             }
         }
 
-        // The shared keys apply to each built-in client, and an adapter can only read and write.
+        // The shared keys apply to each built-in client, and an adapter has only the operations of a workload.
         if clients().any(Self::is_adapter) {
-            let keys = [("state", self.state.is_some()), ("admin", !self.admin.is_empty())];
+            let keys = [
+                ("state", self.state.is_some()),
+                ("admin", !self.admin.is_empty()),
+                ("capture", !self.capture.is_empty()),
+            ];
             refuse_keys_of("a cluster without an adapter", &keys)?;
-            if let Some(workload @ (Workload::Lock | Workload::None)) = self.workload {
-                let what = format!("an adapter has no workload {workload}; expected register, set, log or queue");
-                return wrong_key("workload", what);
+            if self.workload == Some(Workload::None) {
+                return wrong_key(
+                    "workload",
+                    "an adapter has no workload none; expected register, set, log, queue or lock",
+                );
             }
         }
 
@@ -311,7 +337,9 @@ impl Program {
         if let Some(built_in) = clients().find(|client| client.protocol.is_some() && !client.is_adapter()) {
             self.check_workload(built_in)?;
             self.check_shared_requests(built_in)?;
+            self.check_capture(built_in, scenario)?;
         }
+        self.check_lease(scenario.settle)?;
 
         for (name, value) in &self.headers {
             let is_valid_name = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic() && byte != b':');
@@ -326,6 +354,25 @@ impl Program {
             && padding.0 > PADDING_MAX
         {
             return wrong_key("padding", format!("padding is {padding}; expected at most 256KiB"));
+        }
+        Ok(())
+    }
+
+    fn check_lease(&self, settle: Span) -> Checked {
+        let Some(lease) = self.lease else {
+            return refuse_keys_of("a lock with a `lease`", &[("renew", self.renew.is_some())]);
+        };
+        if self.workload != Some(Workload::Lock) {
+            return wrong_key("lease", "only a lock has a `lease`; add workload = \"lock\"");
+        }
+        if lease == Span(0) {
+            return wrong_key("lease", "lease is 0s; expected the time for which the servers grant the lock");
+        }
+
+        let needed = Span(lease.0.saturating_mul(LEASES_IN_SETTLE));
+        if needed > settle {
+            let what = format!("leases of {lease} must expire after the faults; set settle = \"{needed}\" or more");
+            return wrong_key("lease", what);
         }
         Ok(())
     }
@@ -361,7 +408,7 @@ impl Program {
         Ok(())
     }
 
-    /// Checks the requests `admin`, `state` and `release`. `built_in` is the first table with requests.
+    /// Checks the requests `admin`, `state`, `renew` and `release`. `built_in` is the first table with requests.
     fn check_shared_requests(&self, built_in: &Self) -> Checked {
         if let Some(Admin { every, .. }) = self.admin.iter().find(|admin| admin.every < ADMIN_INTERVAL_MIN) {
             return wrong_key("admin", format!("every is {every}; expected at least 10ms"));
@@ -370,7 +417,8 @@ impl Program {
         let admin = self.admin.iter().map(|admin| ("admin", &admin.request));
         let state = self.state.iter().map(|request| ("state", request));
         let release = self.release.iter().map(|request| ("release", request));
-        for (key, request) in admin.chain(state).chain(release) {
+        let renew = self.renew.iter().map(|request| ("renew", request));
+        for (key, request) in admin.chain(state).chain(release).chain(renew) {
             let is_valid = match built_in.protocol {
                 Some(Redis) => !request.trim().is_empty(),
                 _ => has_path(request),

@@ -87,9 +87,9 @@ impl Scenario {
     #[must_use]
     pub fn stale_reads(&self) -> Option<bool> {
         let client = self.client.as_ref()?;
-        let uses_registers = client.workload.unwrap_or_default() == Workload::Register;
+        let has_reads = client.workload.unwrap_or_default().may_have_stale_reads();
         let has_key = matches!(client.protocol, Some(Protocol::Http | Protocol::Redis | Protocol::Adapter));
-        if uses_registers && has_key { Some(client.stale_reads) } else { None }
+        if has_reads && has_key { Some(client.stale_reads) } else { None }
     }
 
     /// Returns a reader that finds the roles and terms of the servers in their logs, with the rules of all programs.

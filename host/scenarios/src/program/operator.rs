@@ -227,7 +227,7 @@ impl Scenario {
             });
         }
         if let Some(setup) = &mut self.setup
-            && setup.request.is_some()
+            && setup.has_setup_requests()
             && setup.protocol.is_none()
         {
             setup.protocol = protocol;

@@ -12,14 +12,16 @@
 //! A misspelt placeholder would reach the program as it is, so the reader of scenarios refuses unknown ones. But braces
 //! also occur in JSON, in shell variables and in templates. The check leaves those alone.
 
-use super::{Program, Protocol};
+use super::batch::mentions;
+use super::capture::placeholders_of;
+use super::{BatchKind, ITEMS, Program, Protocol};
 use crate::mistake::{Checked, wrong_key};
 use crate::{Scenario, Setting};
 
 /// The placeholders for the sender of a request, and for its unique number.
 pub const REQUEST_IDS: [&str; 2] = ["{client}", "{id}"];
 /// The placeholders for the number of a machine, from 1 and from 0.
-pub(super) const NODES: [&str; 2] = ["{node}", "{node0}"];
+pub const NODES: [&str; 2] = ["{node}", "{node0}"];
 /// The placeholder for the time from the start of a program to the end of the faults.
 pub const FAULTS_LEFT: &str = "{faults_left}";
 /// The placeholder for the number of the server that gets a request of the operator.
@@ -29,6 +31,9 @@ pub const MEMBERS: &str = "{members}";
 /// The placeholders of a joining server: for the number of a voter, for all members, and for whether it joins as a
 /// voter or a learner.
 pub const JOINS: [&str; 3] = [PEER, MEMBERS, "{role}"];
+
+/// The end of the name of a placeholder whose value is encoded, as in `{value:base64}`.
+pub const BASE64: &str = ":base64";
 
 /// A pair of braces in a text, without other braces in it. It may be a placeholder.
 struct BracePair<'a> {
@@ -50,7 +55,7 @@ fn brace_pairs(text: &str) -> impl Iterator<Item = BracePair<'_>> {
 
 /// Whether a pair of braces has a name in it. An object of JSON never has.
 fn encloses_name(pair: &str) -> bool {
-    let name = pair.trim_matches(['{', '}']);
+    let name = pair.trim_matches(['{', '}']).trim_end_matches(BASE64);
     name.starts_with(char::is_alphabetic) && name.chars().all(|c| c.is_alphanumeric() || "_-+.".contains(c))
 }
 
@@ -144,6 +149,10 @@ fn first_unknown<'a>(text: &'a str, known: &[&str]) -> Option<&'a str> {
         if pair.before.ends_with(['\\', '$', '%', '{']) || known.contains(&pair.text) {
             continue;
         }
+        let plain = pair.text.replace(BASE64, "");
+        if ["{key}", "{value}", "{old}"].contains(&plain.as_str()) && known.contains(&plain.as_str()) {
+            continue;
+        }
 
         // The user probably meant `{ node }` as a placeholder too.
         let is_known_without_spaces = known.contains(&pair.text.replace(' ', "").as_str());
@@ -229,40 +238,71 @@ impl Program {
     /// Checks the requests and the headers of the built-in client.
     fn check_request_placeholders(&self, scenario: &Scenario) -> Checked {
         let uses = |protocol| scenario.built_in_clients().any(|client| client.protocol == Some(protocol));
+        let of_setup = scenario.setup_placeholders();
+        let of_setup = Vec::from_iter(of_setup.iter().map(String::as_str));
+        let of_client = Vec::from_iter(scenario.client.iter().flat_map(|client| placeholders_of(&client.capture)));
+        let of_client = Vec::from_iter(of_client.iter().map(String::as_str));
 
-        let [client, id] = REQUEST_IDS;
-        let templates: [(&str, &Option<String>, &[&str]); 8] = [
-            ("read", &self.read, &[client, id, "{key}"]),
-            ("delete", &self.delete, &[client, id, "{key}"]),
-            ("write", &self.write, &[client, id, "{key}", "{value}"]),
-            ("cas", &self.cas, &[client, id, "{key}", "{value}", "{old}"]),
-            ("release", &self.release, &[client, id, "{key}", "{value}", "{old}"]),
-            ("answer", &self.answer, &["{key}"]),
-            ("state", &self.state, &[]),
-            ("request", &self.request, &[]),
+        let in_any = [&REQUEST_IDS[..], &of_setup].concat();
+        let in_read = [&in_any[..], &["{key}"]].concat();
+        let in_write = [&in_read[..], &["{value}"]].concat();
+        let in_cas = [&in_write[..], &["{old}"], &of_client].concat();
+        let in_batch = [&in_any[..], &[ITEMS]].concat();
+        let mut templates: Vec<(String, Option<&String>, &[&str])> = vec![
+            ("read".into(), self.read.as_ref(), &in_read),
+            ("delete".into(), self.delete.as_ref(), &in_read),
+            ("write".into(), self.write.as_ref(), &in_write),
+            ("cas".into(), self.cas.as_ref(), &in_cas),
+            ("release".into(), self.release.as_ref(), &in_cas),
+            ("renew".into(), self.renew.as_ref(), &in_cas),
+            ("answer".into(), self.answer.as_ref(), &["{key}"]),
+            ("state".into(), self.state.as_ref(), &of_setup),
+            ("request".into(), self.request.as_ref(), &[]),
         ];
+        templates.extend(self.capture.values().map(|place| ("capture".into(), Some(place), &["{key}"][..])));
+        for (kind, batch) in self.batches() {
+            let in_item = if kind == BatchKind::WriteMany { &in_write } else { &in_read };
+            let in_request = if batch.item.is_some() { &in_batch } else { &in_any };
+            templates.push((format!("{kind}.request"), Some(&batch.request), in_request));
+            templates.push((format!("{kind}.item"), batch.item.as_ref(), in_item));
+            let in_answer: &[&str] = if kind == BatchKind::ListKeys { &[] } else { &["{key}", "{index}"] };
+            templates.push((format!("{kind}.answer"), batch.answer.as_ref(), in_answer));
+        }
         for (key, text, known) in templates {
             let Some(text) = text else { continue };
             let text = if uses(Protocol::Redis) { without_hash_tags(text) } else { text.clone() };
-            check(key, &text, known, "")?;
-        }
-        if self.release.as_ref().is_some_and(|text| !text.contains("{value}") && !text.contains("{old}")) {
-            return wrong_key(
-                "release",
-                "release lacks {value}, the owner; it would release the lock of another owner",
-            );
+            check(&key, &text, known, "")?;
         }
 
+        for (key, request) in [("release", &self.release), ("renew", &self.renew)] {
+            let names_owner = |text: &String| mentions(text, "value") || mentions(text, "old") || !of_client.is_empty();
+            if request.as_ref().is_some_and(|text| !names_owner(text)) {
+                let what = format!("{key} lacks {{value}}, the owner; it would {key} the lock of another owner");
+                return wrong_key(key, what);
+            }
+        }
         for text in self.headers.values() {
-            check("headers", text, &REQUEST_IDS, "")?;
+            check("headers", text, &[&in_any[..], &of_client].concat(), "")?;
         }
 
-        let mut known_in_admin = NODES.to_vec();
+        self.check_setup_placeholders()?;
+        let mut known_in_admin = [&NODES[..], &of_setup].concat();
         if uses(Protocol::Etcd) {
             known_in_admin.push("{revision}");
         }
         for (index, admin) in self.admin.iter().enumerate() {
             check(&format!("admin.{index}"), &admin.request, &known_in_admin, "")?;
+        }
+        Ok(())
+    }
+
+    /// Checks that each request of `[setup]` uses only the fields that an earlier one has captured.
+    fn check_setup_placeholders(&self) -> Checked {
+        let mut known = Vec::from_iter(NODES.map(str::to_owned));
+        for (index, entry) in self.requests.iter().enumerate() {
+            let names = Vec::from_iter(known.iter().map(String::as_str));
+            check(&format!("requests.{index}.request"), &entry.request, &names, "")?;
+            known.extend(placeholders_of(&entry.capture));
         }
         Ok(())
     }

@@ -31,6 +31,7 @@ use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::{Cause, Decision, Effect, Encoder, Endpoint, Event, FileCall, Micros, NodeId, one_line};
 use raftbox_observe::host_line::{HostLine, MachineLimit};
 use raftbox_observe::roster::Roster;
+use raftbox_observe::setup_state::SetupState;
 
 /// The most events that a node may cause in one simulated second. Busy nodes cause a few thousand. The limit stops
 /// message storms, for example of nodes that reply to every reply.
@@ -209,6 +210,8 @@ pub struct Turn {
     pub(super) roster: Roster,
     /// For programs: the arguments of the next command that changes the members, separated by `\0`.
     pub(super) operator_args: String,
+    /// For programs: the state that the setup shares with the built-in clients.
+    pub setup_state: SetupState,
     /// For each line of `log`, the number of events in the step before it.
     events_before_line: Vec<usize>,
     /// The node whose turn it is; `None` between two turns.
@@ -231,6 +234,7 @@ impl Turn {
             log: Vec::new(),
             roster: Roster::default(),
             operator_args: String::new(),
+            setup_state: SetupState::default(),
             events_before_line: Vec::new(),
             context: None,
             world_time: 0,

@@ -25,12 +25,7 @@ const SOURCE: &str = include_str!("../../go/adapter.go");
 const FILE: &str = "raftbox_adapter.go";
 
 const NAMES: Names = Names {
-    connect: "Connect",
-    read: "Read",
-    write: "Write",
-    cas: "CAS",
-    delete: "Delete",
-    rejected: "Rejected",
+    spell: go_name,
     form: "function at the start of a line, without a receiver and without type parameters",
     signatures:
         "    func Connect(ctx context.Context, address string) (C, error) // without it, C is string: the address
@@ -38,8 +33,23 @@ const NAMES: Names = Names {
     func Write(ctx context.Context, client C, key, value string) error
     func CAS(ctx context.Context, client C, key, old, value string) (swapped bool, err error)
     func Delete(ctx context.Context, client C, key string) error
-    func Rejected(err error) bool",
+    func Rejected(err error) bool
+    func WriteMany(ctx context.Context, client C, values map[string]string) error
+    func ReadMany(ctx context.Context, client C, keys []string) (map[string]string, error)
+    func ReadAll(ctx context.Context, client C) (map[string]string, error)
+    func ListKeys(ctx context.Context, client C) ([]string, error)
+    func Transact(ctx context.Context, client C, keys []string, values map[string]string) (map[string]string, error)
+    func Subscribe(ctx context.Context, client C, key string, deliver func(value string)) error
+    func Acquire(ctx context.Context, client C, key, owner string) (bool, error) // also Renew and Release",
 };
+
+/// Returns the name in Go of a function, such as `ReadMany` for `read_many`.
+fn go_name(function: &str) -> String {
+    if function == "cas" {
+        return "CAS".into();
+    }
+    function.split('_').flat_map(|word| [word[..1].to_uppercase(), word[1..].to_owned()]).collect()
+}
 
 impl Toolchain {
     /// Builds the adapter in a package, and returns its module with its operations.
@@ -71,7 +81,7 @@ impl Toolchain {
             self.warn(warning);
         }
 
-        let added_file = FileChanges::from([(FILE.to_owned(), format!("{SOURCE}\n{}", main_function(&functions)))]);
+        let added_file = FileChanges::from([(FILE.to_owned(), format!("{SOURCE}\n{}", main_function(&operations)))]);
         match self.compile(BuildKind::Program, package, flags, &added_file) {
             Ok(module) => Ok((module, operations)),
             // An error in the added file means that a function has another type than expected.
@@ -90,15 +100,13 @@ fn has_unqualified(masked: &str, name: &str) -> bool {
 }
 
 /// Returns the function `main` for an adapter with these functions.
-fn main_function(functions: &[&str]) -> String {
-    let connect = if functions.contains(&NAMES.connect) { NAMES.connect } else { "raftboxUseAddress" };
+fn main_function(operations: &Operations) -> String {
+    let connect = if operations.has("connect") { "Connect" } else { "raftboxUseAddress" };
 
     // With the `//line` comment, compiler errors name `FILE`, and not its copy in the cache.
     let mut lines = vec![format!("//line {FILE}:1\nfunc main() {{\n\tadapter := raftboxNewAdapter({connect})")];
-    for name in [NAMES.read, NAMES.write, NAMES.cas, NAMES.delete, NAMES.rejected] {
-        if functions.contains(&name) {
-            lines.push(format!("\tadapter.{name} = {name}"));
-        }
+    for name in operations.iter().filter(|function| *function != "connect").map(go_name) {
+        lines.push(format!("\tadapter.{name} = {name}"));
     }
     lines.push("\tadapter.listen()\n}\n".into());
     lines.join("\n")

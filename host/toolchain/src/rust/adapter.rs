@@ -20,12 +20,7 @@ use std::process::Command;
 const SOURCE: &str = include_str!("../../rust/adapter.rs");
 
 const NAMES: Names = Names {
-    connect: "connect",
-    read: "read",
-    write: "write",
-    cas: "cas",
-    delete: "delete",
-    rejected: "rejected",
+    spell: str::to_owned,
     form: "`pub fn` or `pub async fn` at the top level of that file",
     signatures:
         "    pub async fn connect(address: &str) -> Result<C, E> // without it, the others get the address: &str
@@ -33,7 +28,14 @@ const NAMES: Names = Names {
     pub async fn write(client: &mut C, key: &str, value: &str) -> Result<(), E>
     pub async fn cas(client: &mut C, key: &str, old: &str, value: &str) -> Result<bool, E>
     pub async fn delete(client: &mut C, key: &str) -> Result<(), E>
-    pub fn rejected(error: &E) -> bool",
+    pub fn rejected(error: &E) -> bool
+    pub async fn write_many(client: &mut C, values: &[(&str, &str)]) -> Result<(), E>
+    pub async fn read_many(client: &mut C, keys: &[&str]) -> Result<Vec<(String, String)>, E>
+    pub async fn read_all(client: &mut C) -> Result<Vec<(String, String)>, E>
+    pub async fn list_keys(client: &mut C) -> Result<Vec<String>, E>
+    pub async fn transact(client: &mut C, keys: &[&str], values: &[(&str, &str)]) -> Result<Vec<(String, String)>, E>
+    pub async fn subscribe(client: &mut C, key: &str, deliver: &dyn Fn(&str)) -> Result<(), E>
+    pub async fn acquire(client: &mut C, key: &str, owner: &str) -> Result<bool, E> // also renew and release",
 };
 
 /// The start of `main` for a library with tokio. One more thread runs its tasks, sockets and timers.
@@ -217,22 +219,31 @@ fn main_function(functions: &[Function<'_>], has_tokio: bool) -> String {
         format!("adapter::{}({arguments}{timeout}){wait}", function.name)
     };
 
-    let connect = match find(NAMES.connect) {
+    let connect = match find("connect") {
         Some(function) => call(function, "call.address") + ".map_err(Reply::unconnected)",
         None => "Ok(call.address.to_owned())".into(),
     };
 
     // `rejected` says whether an error proves that an operation had no effect. A read never has one, so its errors skip
     // that function, and can have another type.
-    let rejected = if find(NAMES.rejected).is_some() { "adapter::rejected(&error)" } else { "false" };
+    let rejected = if find("rejected").is_some() { "adapter::rejected(&error)" } else { "false" };
     let mut arms = Vec::new();
     // Each row has the function, its arguments, the constructor of `Reply` for its result, and the expression that says
     // whether its error is a rejection.
     for (name, arguments, reply, rejected) in [
-        (NAMES.read, "client, call.key", "value", "false"),
-        (NAMES.write, "client, call.key, call.value", "done", rejected),
-        (NAMES.cas, "client, call.key, call.old, call.value", "swapped", rejected),
-        (NAMES.delete, "client, call.key", "done", rejected),
+        ("read", "client, call.key", "value", "false"),
+        ("write", "client, call.key, call.value", "done", rejected),
+        ("cas", "client, call.key, call.old, call.value", "swapped", rejected),
+        ("delete", "client, call.key", "done", rejected),
+        ("write_many", "client, &call.writes()", "done", rejected),
+        ("read_many", "client, &call.keys()", "values", "false"),
+        ("read_all", "client", "values", "false"),
+        ("list_keys", "client", "keys", "false"),
+        ("transact", "client, &call.keys(), &call.writes()", "values", rejected),
+        ("subscribe", "client, call.key, &|element: &str| call.deliver(element)", "done", "false"),
+        ("acquire", "client, call.key, call.value", "swapped", rejected),
+        ("renew", "client, call.key, call.value", "swapped", rejected),
+        ("release", "client, call.key, call.value", "swapped", rejected),
     ] {
         let Some(function) = find(name) else { continue };
         arms.push(format!("        {name:?} => {}", call(function, arguments)));

@@ -110,7 +110,7 @@ impl<'a> Checker<'a> {
             return Ok(());
         };
         let Presence { since, witness } = self.presence[missing];
-        if since < read.pair.asked {
+        if since < read.earliest {
             return Err(Anomaly { culprit: read.pair, element: missing, state: None, witness });
         }
         if since < newest.requested {

@@ -71,7 +71,7 @@ impl<'a> Accesses<'a> {
                 let key = match *step {
                     Step::Read(value) | Step::Write(value) | Step::Append(value) => transactions.key_of(value),
                     Step::ReadList(key, _) => key,
-                    Step::ReadUnanswered(_) | Step::Mismatch { .. } => continue,
+                    Step::ReadUnanswered(_) | Step::Listed(_) | Step::Mismatch { .. } => continue,
                 };
                 let state = &mut states[key];
                 if state.owner != Some(id) {

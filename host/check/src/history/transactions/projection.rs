@@ -62,6 +62,10 @@ impl Transactions {
                     let call = Call::CompareAndSet(self.bytes(expected), self.bytes(new).unwrap_or_default());
                     operations.push(self.to_operation(transaction, self.key_of(new), call, Answer::Swapped(false)));
                 }
+                Step::Listed(key) if !effects.contains_key(&key) => {
+                    let call = Call::CompareAndSet(None, Vec::new());
+                    operations.push(self.to_operation(transaction, key, call, Answer::Swapped(false)));
+                }
                 _ => {}
             }
         }
@@ -123,6 +127,7 @@ impl Transactions {
         match *step {
             Step::Read(value) => (self.key_of(value), Call::Get, Answer::Value(self.bytes(value))),
             Step::ReadList(key, ref elements) => (key, Call::Get, Answer::Value(Some(self.list_text(elements)))),
+            Step::Listed(key) => (key, Call::Get, Answer::Value(Some(b"some value".into()))),
             Step::ReadUnanswered(key) => (key, Call::Get, Answer::Done),
             Step::Write(value) => (self.key_of(value), self.write_call(value), Answer::Done),
             Step::Append(value) => {

@@ -34,8 +34,16 @@ impl From<Mistake> for Unreadable {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Verb {
     Read,
+    /// Reads only whether a key has a value.
+    Has,
     Write,
     Append,
+}
+
+impl Verb {
+    fn reads(self) -> bool {
+        matches!(self, Self::Read | Self::Has)
+    }
 }
 
 /// A step as its entry spells it.
@@ -54,6 +62,7 @@ fn parse_step<'e, 'a>(form: &'e Form<'a>) -> Option<WrittenStep<'e, 'a>> {
     };
     let verb = match verb.name()? {
         "r" => Verb::Read,
+        "has" => Verb::Has,
         "w" => Verb::Write,
         "append" => Verb::Append,
         _ => return None,
@@ -68,7 +77,7 @@ fn parse_steps<'e, 'a>(entry: &'e Entry<'a>) -> Result<Vec<WrittenStep<'e, 'a>>,
         return Err(Unreadable::Unsupported(entry.mistake(what)));
     };
     let unsupported = |form: &Form<'_>| {
-        let supported = "[:r key value], [:w key value] and [:append key element]";
+        let supported = "[:r key value], [:has key true], [:w key value] and [:append key element]";
         Unreadable::Unsupported(entry.mistake(format!("unknown step {}; supported are {supported}", form.shown())))
     };
     forms.iter().map(|form| parse_step(form).ok_or_else(|| unsupported(form))).collect()
@@ -79,7 +88,8 @@ pub(in crate::history) fn needs_transactions(entry: &Entry<'_>) -> bool {
     let ("txn", Form::List(steps)) = (&*entry.f, &entry.value) else {
         return entry.f == "txn" && entry.kind == EntryType::Invoke;
     };
-    let is_plain = |step: WrittenStep<'_, '_>| step.verb != Verb::Write || *step.value != Form::Nil;
+    let is_plain =
+        |step: WrittenStep<'_, '_>| step.verb != Verb::Has && (step.verb != Verb::Write || *step.value != Form::Nil);
     match &steps[..] {
         [step @ Form::List(items)] => items.len() != 3 || !parse_step(step).is_some_and(is_plain),
         // A transaction that did not succeed need not repeat its steps.
@@ -306,7 +316,7 @@ impl Reader {
             let answered_steps = parse_steps(answer)?;
             check_same_steps(&written_steps, &answered_steps, answer)?;
             written_steps = answered_steps;
-        } else if let Some(answer) = answer.filter(|_| written_steps.iter().any(|step| step.verb == Verb::Read)) {
+        } else if let Some(answer) = answer.filter(|_| written_steps.iter().any(|step| step.verb.reads())) {
             return Err(answer.mistake("this answer lacks the steps with the values that were read".into()).into());
         }
 
@@ -315,7 +325,16 @@ impl Reader {
             let key = self.key(&bytes_of(key));
             steps.push(match (verb, answer) {
                 (Verb::Read, Some(answer)) => self.read_step(key, value, answer)?,
-                (Verb::Read, None) => Step::ReadUnanswered(key),
+                (Verb::Has, Some(answer)) => match value {
+                    Form::Word("true") => Step::Listed(key),
+                    Form::Word("false") => self.read_step(key, &Form::Nil, answer)?,
+                    _ => {
+                        return Err(answer
+                            .mistake(format!("expected true or false, but found {}", value.shown()))
+                            .into());
+                    }
+                },
+                (Verb::Read | Verb::Has, None) => Step::ReadUnanswered(key),
                 (Verb::Write, _) => Step::Write(self.value_of_form(key, value)),
                 (Verb::Append, _) => self.append_step(key, value, request)?,
             });
@@ -362,7 +381,7 @@ fn check_same_steps(
     let is_repeated = |(asked, answered): (&WrittenStep<'_, '_>, &WrittenStep<'_, '_>)| {
         asked.verb == answered.verb
             && bytes_of(asked.key) == bytes_of(answered.key)
-            && (asked.verb == Verb::Read || bytes_of(asked.value) == bytes_of(answered.value))
+            && (asked.verb.reads() || bytes_of(asked.value) == bytes_of(answered.value))
     };
     if requested.len() == answered.len() && requested.iter().zip(answered).all(is_repeated) {
         return Ok(());
