@@ -261,15 +261,17 @@ impl Protocol {
         }
 
         let (succeeds, body) = self.decode(bytes, is_closed)?;
-        let is_missing = !succeeds || dialect.configured_meaning(Action::Read, None, &body).is_some();
-        let reply = match batch.kind {
+        let status = http::response(bytes, is_closed).ok().flatten().map(|(status, _)| status);
+        let is_missing = !succeeds || dialect.configured_meaning(Action::Read, status, &body).is_some();
+
+        // The values in a success have priority, because a text of `missing` can be about one of the keys.
+        let body = if let Self::Redis(..) = self { redis::reply_as_json(bytes)? } else { body };
+        let reply = match batch::values(&dialect.batches[&batch.kind], batch, &body).filter(|_| succeeds) {
+            Some(values) => Reply::Values(values),
+            None if !is_missing => Reply::Unclear,
             // "Not found" does not say which of the keys is missing.
-            BatchKind::ReadMany if is_missing => Reply::Rejected,
-            _ if is_missing => Reply::Values(vec![None; batch.reads.len()]),
-            kind => {
-                let body = if let Self::Redis(..) = self { redis::reply_as_json(bytes)? } else { body };
-                batch::values(&dialect.batches[&kind], batch, &body).map_or(Reply::Unclear, Reply::Values)
-            }
+            None if batch.kind == BatchKind::ReadMany => Reply::Rejected,
+            None => Reply::Values(vec![None; batch.reads.len()]),
         };
         Some((reply, text))
     }
@@ -418,12 +420,21 @@ mod tests {
             (&http(""), BatchKind::ReadMany, "HTTP/1.0 404 X\r\n\r\n", &Reply::Rejected),
             (&http(""), BatchKind::ReadMany, "HTTP/1.0 503 X\r\n\r\n,7", &Reply::Unknown),
             (&http(""), BatchKind::ReadMany, "HTTP/1.0 200 X\r\n\r\n7", &Reply::Unclear),
+            // Neither a listed status nor a listed text in the body hides its values.
+            (&http(""), BatchKind::ReadAll, "HTTP/1.0 200 X\r\n\r\n{\"k1\": 7, \"index\": 421}", &found),
+            (&http(""), BatchKind::ReadMany, "HTTP/1.0 200 X\r\n\r\n{\"k1\": 7, \"note\": \"none\"}", &found),
+            (&http(""), BatchKind::ReadAll, "HTTP/1.0 200 X\r\n\r\n421", &Reply::Unclear),
+            (&http(""), BatchKind::ReadAll, "HTTP/1.0 200 X\r\n\r\nnone", &absent),
             (&redis, BatchKind::ReadMany, "*2\r\n$-1\r\n$1\r\n7\r\n", &found),
             (&redis, BatchKind::ReadAll, "*2\r\n$2\r\nk1\r\n$1\r\n7\r\n", &found),
             (&redis, BatchKind::ReadAll, "*0\r\n", &absent),
         ] {
-            let dialect =
-                Dialect { batches: [(kind, raftbox_scenario::BatchRequest::default())].into(), ..Dialect::default() };
+            let dialect = Dialect {
+                batches: [(kind, raftbox_scenario::BatchRequest::default())].into(),
+                rejected: vec!["421".into()],
+                missing: vec!["none".into()],
+                ..Dialect::default()
+            };
             let batch = Batch { kind, reads: (0..2).collect(), writes: (0..0).collect(), first_value: 0 };
             let operation = Operation { key: 0, action: Action::Batch(batch) };
             let (reply, _) = protocol.parse_reply(operation, bytes.as_bytes(), true, &dialect).unwrap();
