@@ -497,7 +497,7 @@ fn a_mistake_in_the_table_of_a_program_is_named() {
         ("[client]\nprotocol = 'etcd'\nread = '{key}'", "only a client for http or redis"),
         ("[client]\nprotocol = 'adapter'\nport = 1", "an adapter needs one of `go` and `rust`"),
         ("[client]\nprotocol = 'adapter'\ngo = '.'", "an adapter needs `port`"),
-        ("[client]\nprotocol = 'adapter'\ngo = '.'\nport = 1\nworkload = 'lock'", "no workload lock"),
+        ("[client]\nprotocol = 'adapter'\ngo = '.'\nport = 1\nworkload = 'none'", "no workload none"),
         ("[client]\nprotocol = 'adapter'\ngo = '.'\nport = 1\nstate = 'GET /'", "only a client for http"),
         ("[client]\nprotocol = 'adapter'\ngo = '.'\nport = 1\n[operator]", "the operator needs `program`"),
         ("[client]\nprotocol = 'http'\nread = '/{key}'", "expected a method and a path"),

@@ -235,7 +235,7 @@ impl Registers {
     /// Whether a CAS of a key can expect a value.
     fn can_expect(&self, key: u32, value: u64) -> bool {
         // Many servers start the versions of a key afresh after a delete. A version would then stand for two values.
-        let is_named = |values: &BTreeSet<u64>| values.contains(&value) && !self.can_delete(key);
+        let is_named = |values: &BTreeSet<u64>| values.contains(&value) && !is_cold_key(key);
         self.has_cas && self.versioned_values.as_ref().is_none_or(is_named)
     }
 

@@ -114,6 +114,13 @@ fn requests_for_several_keys_are_atomic_and_listings_are_current() {
 }
 
 #[test]
+fn a_weaker_level_still_demands_snapshots() {
+    let client = format!("isolation = 'snapshot-isolation'{KEYS}{BATCHES}");
+    passes(&client);
+    finds("torn-read", &client, "read skew");
+}
+
+#[test]
 fn a_wrong_description_of_a_batch_fails_no_server() {
     for (right, wrong, message) in [
         ("[Key={key}].Value:base64", "[Key={key}].Value", "no read_many found a value"),

@@ -2,7 +2,7 @@
 
 use std::io::{Error, Read as _, Result, Write as _};
 use std::net::{TcpStream, ToSocketAddrs as _};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const CONFLICT: &str = "409";
 
@@ -58,9 +58,8 @@ pub fn write(address: &str, key: &str, value: &str, timeout: Duration) -> Result
 
 pub fn subscribe(address: &str, _key: &str, deliver: &dyn Fn(&str), timeout: Duration) -> Result<()> {
     let step = Duration::from_millis(200);
-    let deadline = Instant::now() + timeout;
     let mut offset = 0;
-    while Instant::now() < deadline {
+    for _ in 0..timeout.as_millis() / step.as_millis() {
         let (_, elements) = call(address, "GET /log", "", step)?;
         for element in elements.iter().skip(offset) {
             deliver(element);
