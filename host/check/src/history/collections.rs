@@ -628,6 +628,6 @@ impl<'a> Collection<'a, '_> {
 fn set_operation<'a>(entry: &mut Entry<'a>, f: &'static str, value: Form<'a>) {
     entry.f = f.into();
     entry.value = value;
-    // A failed operation on a collection says nothing about the value of its register.
-    entry.fail_means_mismatch = false;
+    // A failed operation on a collection says nothing about the value of its register, unless its own entry does.
+    entry.fail_means_mismatch &= entry.mismatch.is_some();
 }

@@ -75,6 +75,16 @@ fn a_lease_is_judged_only_until_a_fault_of_clocks() {
     assert_eq!([3, 4].map(holds_with), [true, false]);
 }
 
+#[test]
+fn only_a_lock_without_a_lease_must_be_free_for_an_acquisition() {
+    for (fields, expected) in [(json!({ "value": 7 }), false), (json!({ "value": 7, "lease": 20, "time": 1 }), true)] {
+        let mut refusal = fields.clone();
+        refusal["mismatch"] = json!(true);
+        let entries = [(0, "invoke", "acquire", fields), (0, "fail", "acquire", refusal)];
+        assert_eq!(passes(&entries, Promises::default()), expected);
+    }
+}
+
 /// Judges words such as `1`, which inserts that element, and `[1,2]`, which is a read. `|` is the pause.
 fn stale_collection_passes(insert: &str, words: &str, some_may_lag: bool) -> bool {
     let mut entries = Vec::new();
