@@ -427,7 +427,7 @@ impl Programs {
 
         match observed.event {
             Event::Cause(Cause::Clock { jump, ppm, .. }) if *jump != 0 || *ppm != 0 => {
-                self.history.record_clock_fault()
+                self.history.record_clock_fault();
             }
             Event::Effect(Effect::Printed { line, .. }) => {
                 let line = String::from_utf8_lossy(line);

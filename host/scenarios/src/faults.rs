@@ -91,6 +91,7 @@ macro_rules! faults {
         /// Random faults. Each kind happens once in `every` on average, and lasts for a random time.
         #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(default, deny_unknown_fields)]
+        #[cfg_attr(target_family = "wasm", serde(remote = "Self"))]
         pub struct Faults {
             /// The time at which random faults begin. It does not delay the keys of `[network]` or the `sites` of a
             /// guest, which apply in the whole fault window.

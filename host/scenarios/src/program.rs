@@ -71,6 +71,7 @@ use std::path::{Path, PathBuf};
 /// A program, with its arguments and environment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
+#[cfg_attr(target_family = "wasm", serde(remote = "Self"))]
 pub struct Program {
     /// The folder of a Go package `main`, which raftbox builds.
     #[serde(skip_serializing_if = "Option::is_none")]

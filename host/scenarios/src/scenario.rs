@@ -50,6 +50,7 @@ pub const CLIENTS_MAX: u32 = 64;
 /// The description of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
+#[cfg_attr(target_family = "wasm", serde(remote = "Self"))]
 pub struct Scenario {
     /// The name of the scenario in reports. Default: `"unnamed"`, or for servers the name of the file.
     pub name: String,

@@ -21,7 +21,7 @@ mod describe;
 pub mod encode;
 mod large;
 mod roles;
-mod verbs;
+pub(crate) mod verbs;
 
 use super::Scenario;
 use crate::condition::Condition;

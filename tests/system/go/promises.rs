@@ -173,12 +173,13 @@ fn the_setup_passes_fields_on_and_logs_in_again_after_each_restart() {
 /// `source` is the key that names the adapter's package, and `folder` that package.
 fn test_adapter(source: &str, folder: &str) {
     let package = in_checkout("tests/programs/promises").join(folder);
-    let keys = format!("protocol = 'adapter'\nport = 80\n{source} = {package:?}\n");
+    let keys = format!("protocol = 'adapter'\nport = 80\npadding = '10B'\n{source} = {package:?}\n");
     let lock = format!("{keys}workload = 'lock'\nlease = '800ms'");
     let log = format!("{keys}workload = 'log'\nenv.LOG = '1'\n");
 
+    passes(&keys);
     for (client, bug, part) in [
-        (format!("{keys}padding = '10B'"), "no-isolation", ": isolation"),
+        (format!("{keys}isolation = 'serializable'"), "no-isolation", ": isolation"),
         (lock, "ignores-renewals", "had not ended"),
         (format!("{log}stale_reads = true"), "loses-last-element", ": linearizability"),
     ] {

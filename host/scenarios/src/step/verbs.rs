@@ -45,6 +45,7 @@ macro_rules! keys {
         /// A step in a file.
         #[derive(Clone, Debug, Default, Serialize, Deserialize)]
         #[serde(deny_unknown_fields)]
+        #[cfg_attr(target_family = "wasm", serde(remote = "Self"))]
         pub(crate) struct Table {
             #[serde(default, skip_serializing_if = "Option::is_none")]
             at: Option<Span>,

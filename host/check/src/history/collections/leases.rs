@@ -15,6 +15,7 @@
 //! both take the free lock, which the checker of linearizability rejects.
 
 use super::{Collection, Entry, EntryType, FREE, Form, Mistake, Pair, text};
+use crate::history::entry::Time;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::seconds;
 use std::collections::BTreeMap;
@@ -39,7 +40,7 @@ struct LeaseOperation {
 impl Entry<'_> {
     /// Returns its time and its lease.
     fn lease_fields(&self) -> Result<(u64, u64), Mistake> {
-        let fields = self.time.and_then(|time| time.as_whole_number()).zip(self.lease);
+        let fields = self.time.and_then(Time::as_whole_number).zip(self.lease);
         fields.ok_or_else(|| {
             self.mistake("each entry of a lock that expires needs `time` and `lease`, in nanoseconds".into())
         })
