@@ -394,7 +394,7 @@ impl Client<'_> {
         }
         match place::capture(places, &operation.key(), parts) {
             Ok(fields) => {
-                self.captured.extend(self.workload.record_capture(operation, reply).map(|number| (number, fields)))
+                self.captured.extend(self.workload.record_capture(operation, reply).map(|number| (number, fields)));
             }
             Err(error) => self.capture_error = Some(error),
         }

@@ -17,7 +17,7 @@ const QUOTED_CHARS_MAX: usize = 10;
 
 /// The meaning of one line.
 enum ParsedLine<'a> {
-    Entry(Entry<'a>),
+    Entry(Box<Entry<'a>>),
     Nemesis,
     /// It looks like an entry, but has this mistake.
     Damaged(String),
@@ -36,7 +36,7 @@ pub(super) fn read_entries(text: &str) -> Result<Entries<'_>, Mistake> {
             continue;
         }
         match parse_line(text, line)? {
-            ParsedLine::Entry(entry) => parsed.entries.push(entry),
+            ParsedLine::Entry(entry) => parsed.entries.push(*entry),
             ParsedLine::Nemesis => parsed.left_out.nemesis += 1,
             ParsedLine::Damaged(what) => {
                 let (count, _) = parsed.ignored.get_or_insert((0, Mistake { line, what }));
@@ -61,7 +61,7 @@ fn parse_line(text: &str, line: u64) -> Result<ParsedLine<'_>, Mistake> {
         }
         (Ok(number), Some(operation)) => {
             let LineEnd { value, has_error } = parse_line_end(kind, rest).map_err(|what| Mistake { line, what })?;
-            ParsedLine::Entry(Entry {
+            ParsedLine::Entry(Box::new(Entry {
                 line,
                 process: Process::Number(number),
                 kind,
@@ -74,7 +74,7 @@ fn parse_line(text: &str, line: u64) -> Result<ParsedLine<'_>, Mistake> {
                 lease: None,
                 time: None,
                 index: None,
-            })
+            }))
         }
         (Ok(_), None) => {
             ParsedLine::Damaged(format!("expected an operation after {}, for example :read", kind.keyword()))

@@ -124,7 +124,7 @@ pub(crate) fn print_totals(totals: &Totals, args: &Args, out: &mut dyn Write) ->
         writeln!(out, "{FAINT}speed       {FAINT:#}{millis} ms CPU time, at most {memory} of memory")?;
         match promise {
             Some(promise) => {
-                writeln!(out, "{passed} {promise}, {violated} not {promise}, {inconclusive} inconclusive")?
+                writeln!(out, "{passed} {promise}, {violated} not {promise}, {inconclusive} inconclusive")?;
             }
             None => writeln!(out, "{passed} passed, {violated} violated, {inconclusive} inconclusive")?,
         }
