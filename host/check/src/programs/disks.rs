@@ -21,7 +21,8 @@
 //!
 //! After a failed write, a process may exit until it has saved that same file again, with a write in a later turn.
 //! Until the task that got the error ends the process, other tasks go on writing. In NATS, those are its other Raft
-//! groups.
+//! groups. After a failed sync any file counts, but the write must also be in a later turn: the task that gets the lock
+//! of a store next can write before the error has ended the process.
 //!
 //! Each of these excuses also ends when the process *goes on* with its work, even if it never syncs. It has gone on if
 //! it still works more than an election after the error, and then lives for one more. The first period leaves time to
@@ -74,7 +75,8 @@ impl EncounteredFault {
 /// A file that a process has failed to write, and has not saved since.
 #[derive(Clone, Copy, Debug)]
 struct UnwrittenFile {
-    file: u32,
+    /// `None` after a failed sync, which any file can end.
+    file: Option<u32>,
     fault: EncounteredFault,
     /// Whether the *turn* of the failed write still lasts: the handling of one input, such as a packet or a timer.
     is_same_turn: bool,
@@ -200,7 +202,7 @@ impl Disk {
     fn on_failed_write(&mut self, file: u32) {
         self.on_error();
         let fault = EncounteredFault::new(DiskTrouble::FailedWrite);
-        self.unwritten = Some(UnwrittenFile { file, fault, is_same_turn: true });
+        self.unwritten = Some(UnwrittenFile { file: Some(file), fault, is_same_turn: true });
     }
 
     fn on_write(&mut self, file: u32) {
@@ -208,7 +210,7 @@ impl Disk {
             fault.first_recovering_sync.get_or_insert(self.next_sync);
         }
         if let Some(unwritten) = &mut self.unwritten
-            && unwritten.file == file
+            && unwritten.file.is_none_or(|unwritten_file| unwritten_file == file)
             && !unwritten.is_same_turn
         {
             unwritten.fault.first_recovering_sync.get_or_insert(self.next_sync);
@@ -220,6 +222,9 @@ impl Disk {
         let has_failed = status < 0;
         if has_failed {
             self.encounter(DiskTrouble::FailedSync);
+            let fault = EncounteredFault::new(DiskTrouble::FailedSync);
+            self.unwritten.take_if(|unwritten| unwritten.file.is_none());
+            self.unwritten.get_or_insert(UnwrittenFile { file: None, fault, is_same_turn: true });
         } else {
             self.encountered.take_if(|fault| fault.ends_with(sync));
             self.unwritten.take_if(|unwritten| unwritten.fault.ends_with(sync));

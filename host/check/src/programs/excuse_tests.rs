@@ -161,8 +161,10 @@ fn a_disk_error_excuses_an_exit_until_new_data_is_synced() {
             ("begin sync; full; write; end sync; exit", "exit after a failed write"),
             ("write; full; unlink; sync; exit", "exit after a failed write"),
             ("eio; write; sync; earlier error; exit", "exit after a failed sync"),
-            ("eio; write; sync; exit", "violated"),
-            ("eio; write; sync; panic: flush: I/O error; exit", "violated"),
+            ("eio; write; sync; panic: no; exit", "exit after a failed sync"),
+            ("eio; write; sync; write; sync; exit", "violated"),
+            ("eio; wait; write other; sync; exit", "violated"),
+            ("eio; wait; write; sync; panic: flush: I/O error; exit", "violated"),
             ("eio; recovered: runtime error: index out of range [1]; wait; exit", "violated"),
             ("eio; panic: assignment to entry in nil map; exit", "violated"),
             ("eio; thread 'a' panicked at a.rs:1:1:; index out of bounds: 1; exit", "violated"),
@@ -317,7 +319,7 @@ fn a_disk_error_stops_excusing_a_server_that_goes_on_without_a_sync() {
             ("failed read; wait; S2 success; wait; exit", "exit after a failed read"),
             // A new error has its own excuse, and does not revive the old one.
             ("failed read; wait; write; wait; eio; exit", "exit after a failed sync"),
-            ("failed read; wait; write; wait; eio; write; sync; exit", "violated"),
+            ("failed read; wait; write; wait; eio; wait; write; sync; exit", "violated"),
         ],
     );
     check(
