@@ -207,9 +207,9 @@ fn nothing_that_makes_a_run_reads_the_machine() {
     // Programs with floats test this.
     let gate =
         ["host/gate", "host/sim/src/engine/wasmtime/tests.rs", "host/src/cli", "host/programs/src/rewrite/lower"];
-    // serde demands methods for floats of each reader. This one refuses all floats. `unix.rs` declares the integer
-    // `off64_t`.
-    let allowed = [&gate[..], &values, &["host/scenarios/src/reader.rs", "host/toolchain/rust/unix.rs"]].concat();
+    // serde demands methods for floats of each reader. These two read none. `unix.rs` declares the integer `off64_t`.
+    let readers = ["host/scenarios/src/reader.rs", "host/scenarios/src/only_tables.rs"];
+    let allowed = [&gate[..], &values, &readers, &["host/toolchain/rust/unix.rs"]].concat();
     absent("host", &words[7..], &allowed, "a float differs between engines");
 
     absent("node-guest/src", &words, &[], "time, chance and order are the host's");
