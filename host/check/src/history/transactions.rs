@@ -60,7 +60,7 @@ use std::str::FromStr;
 
 /// The promise of a store about concurrent transactions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case", try_from = "String")]
 pub enum Isolation {
     /// Each transaction takes effect at one moment between its request and its answer.
     #[default]
@@ -114,6 +114,15 @@ impl FromStr for Isolation {
     fn from_str(name: &str) -> Result<Self, String> {
         let level = Self::ALL.into_iter().find(|level| level.name() == name);
         level.ok_or_else(|| format!("expected one of {}", Self::ALL.map(Self::name).join(", ")))
+    }
+}
+
+/// The reader of scenarios knows texts, but no enums.
+impl TryFrom<String> for Isolation {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<Self, String> {
+        name.parse()
     }
 }
 

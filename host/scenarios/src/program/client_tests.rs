@@ -26,6 +26,7 @@ fn each_mistake_is_named_and_its_correction_is_accepted() {
         (many, "read_many", "read_all", "read_all names no keys"),
         (many, "read_many", "write_many", "item lacks {value}"),
         (many, "read_many", "keys = 1\nread_many", "needs at least 2"),
+        ("isolation = 'serializable'", "serializable", "serial", "expected one of strict-serializable"),
         (versions, "?v={version}", "", "no request uses {version}"),
         (versions, "capture.version", "capture.old", "raftbox fills {old} by itself"),
         (versions, "DELETE /{key}", "DELETE /{key}/{version}", "there is no placeholder {version}"),
