@@ -216,7 +216,7 @@ program_lints() {
     cargo clippy "${lints[@]}" --manifest-path "tests/programs/$name/Cargo.toml" --workspace --all-targets -- -D warnings
   done
   for name in around mappings reported stores replicas ready evidence looking assertions failpoints standard course linux liar deployed own-raft \
-    plain-raft promises debugger/go debugger/cluster resources covered/go verdicts/{probes,servers,storage,storage/antithesis}; do
+    causes plain-raft promises debugger/go debugger/cluster resources covered/go verdicts/{probes,servers,storage,storage/antithesis}; do
     go vet -C "tests/programs/$name" ./...
   done
   go vet host/toolchain/go/toolexec.go

@@ -17,6 +17,7 @@
 //! | `keep` | turns a failure into a regression test |
 //! | `saved_results` | saves a run with its accounts |
 //! | `inquiry`, `account`, `stacks` | run a seed again, to explain its failure |
+//! | `client_settings` | the settings of the built-in client that such a run needs |
 //! | `built` | a scenario with its compiled nodes |
 //! | `changes` | the user's changes of a scenario |
 //! | `nodes` | compiled nodes of either kind |
@@ -28,6 +29,7 @@ mod account;
 mod built;
 mod built_in_client;
 mod changes;
+mod client_settings;
 pub(crate) mod crates;
 pub(crate) mod guests;
 #[cfg(feature = "cli")]

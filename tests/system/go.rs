@@ -2,6 +2,7 @@
 
 mod accounts;
 mod assertions;
+mod causes;
 mod children;
 mod clusters;
 pub(crate) mod course;

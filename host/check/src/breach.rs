@@ -26,7 +26,8 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::fmt;
 
-/// A violation of a property. It prints as its sentence, its section and its caveats.
+/// A violation of a property. It prints as its sentence, its section and its caveats. A wrong answer begins with its
+/// cause.
 ///
 /// No file stores it, so its fields can change. Only the two WebAssembly modules of the web page exchange it as JSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,8 +84,8 @@ pub enum BreachKind {
     Standstill,
     /// No order of the operations explains an answer.
     WrongAnswer {
-        /// The operation without its key, such as `put "7"`.
-        call: String,
+        /// Its cause in words, such as `lost write after a restart`. It is `None` in an old ledger.
+        cause: Option<String>,
         /// Its answer, shortened so that it differs from the possible ones. It is `None` if the violation was parsed
         /// from the text in an old ledger.
         answer: Option<String>,
@@ -248,6 +249,16 @@ impl Breach {
         message.contains(ENDLESS_LOOP) || self.caveats.iter().any(is_reason)
     }
 
+    /// Returns the cause of a wrong answer, or the name of an anomaly.
+    #[must_use]
+    pub fn cause(&self) -> Option<&str> {
+        match &self.kind {
+            BreachKind::WrongAnswer { cause, .. } => cause.as_deref(),
+            BreachKind::Anomaly { name } => Some(name),
+            _ => None,
+        }
+    }
+
     /// Returns the bug of a library that has certainly caused it.
     #[must_use]
     pub fn library_bug(&self) -> Option<LibraryBug> {
@@ -271,6 +282,9 @@ impl Breach {
 
 impl fmt::Display for Breach {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let BreachKind::WrongAnswer { cause: Some(cause), .. } = &self.kind {
+            write!(f, "{cause}: ")?;
+        }
         f.write_str(&self.sentence)?;
         if let Some(section) = &self.section {
             write!(f, " ({section})")?;

@@ -26,12 +26,7 @@ impl Breach {
                 let kind = BreachKind::Exit { test, message: message.to_owned(), is_silent_trap: false };
                 Self { culprit: Endpoint::parse(machine), ..breach }.kind(kind)
             }
-            // `TIMES: CALL of "KEY" → ANSWER, but no order ...`
-            LINEARIZABILITY if let Some((answer, _)) = sentence.split_once(", but no order") => {
-                let operation = answer.split_once(": ").map_or(answer, |(_times, operation)| operation);
-                let call = operation.split_once(" of \"").map_or(operation, |(call, _key)| call);
-                breach.kind(BreachKind::WrongAnswer { call: call.to_owned(), answer: None })
-            }
+            LINEARIZABILITY => breach.kind(BreachKind::WrongAnswer { cause: None, answer: None }),
             LIVENESS => breach.kind(BreachKind::Standstill),
             _ => breach,
         };

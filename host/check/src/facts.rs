@@ -167,6 +167,11 @@ impl RaftFacts {
         self.lines.is_empty()
     }
 
+    /// Returns the facts so far that can be read, each with its event and its machine.
+    pub(crate) fn all(&self) -> impl Iterator<Item = (EventRef, NodeId, facts::RaftFact<'_>)> {
+        self.lines.iter().filter_map(|line| Some((line.moment, line.machine, facts::RaftFact::read(&line.text).ok()?)))
+    }
+
     /// Judges the facts so far.
     #[must_use]
     pub fn judge(&self) -> JudgedFacts {

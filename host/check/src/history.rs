@@ -20,6 +20,7 @@
 //! | `pairing` | entries joined to operations |
 //! | `first_values` | values that keys held before the first operation |
 //! | `judgement` | whether a history shows anything, and the result of its check |
+//! | `diagnosis` | the kind of a wrong answer, such as a stale read |
 //! | `contrast` | a wrong answer and the possible ones as texts that keep their difference |
 //! | `transactions` | operations on several keys, and their isolation levels |
 //! | `promises`, `stale` | weaker promises, and the reads that they allow |
@@ -27,6 +28,7 @@
 
 mod collections;
 pub mod contrast;
+pub mod diagnosis;
 pub mod edn;
 pub(crate) mod entry;
 pub(crate) mod first_values;

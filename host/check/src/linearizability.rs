@@ -18,6 +18,7 @@
 use super::{Breach, BreachKind, Missing, Ruling, Status};
 use crate::history::History;
 use crate::history::contrast::Contrast;
+use crate::history::diagnosis::Diagnosis;
 use crate::history::judgement::{InconclusiveReason, missing_evidence};
 use crate::history::linearizability::{self, Counterexample, Options, check, explain, in_one_line};
 use crate::history::recorder::Recorder;
@@ -29,7 +30,7 @@ pub(super) const NAME: &str = "linearizability";
 pub(super) const CLAIM: &str = "One order of operations explains every answer";
 
 /// The reason why the clients' history is not linearizable. Each operation is named by the event of its request.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Contradiction {
     /// The operation whose answer no order explains.
     pub culprit: u64,
@@ -39,6 +40,8 @@ pub struct Contradiction {
     pub conflict: Vec<u64>,
     /// The operations that wrote the values which these read.
     pub seen: Vec<u64>,
+    /// The cause of the wrong answer. An anomaly of transactions has none.
+    pub diagnosis: Option<Diagnosis>,
 }
 
 impl Contradiction {
@@ -54,13 +57,19 @@ impl Contradiction {
     }
 
     /// Converts a counterexample. `event_at` returns the event at a position of the history.
-    pub(super) fn new(history: &History, counterexample: &Counterexample, event_at: impl Fn(u64) -> u64) -> Self {
+    pub(super) fn new(
+        history: &History,
+        counterexample: &Counterexample,
+        diagnosis: Diagnosis,
+        event_at: impl Fn(u64) -> u64,
+    ) -> Self {
         let request_event = |operation: &usize| event_at(history.operations[*operation].asked);
         Self {
             culprit: request_event(&counterexample.culprit),
             instead: Contrast::of(history, counterexample).possible,
             conflict: counterexample.conflict.iter().map(request_event).collect(),
             seen: counterexample.seen.iter().map(request_event).collect(),
+            diagnosis: Some(Diagnosis { deciding_write: diagnosis.deciding_write.map(&event_at), ..diagnosis }),
         }
     }
 }
@@ -73,7 +82,8 @@ impl Recorder {
         let linearizability::Verdict::Not(counterexample) = check(&history, Options::default()).verdict else {
             return None;
         };
-        Some(Contradiction::new(&history, &counterexample, |position| position))
+        let diagnosis = Diagnosis::of(&history.operations, &[], &counterexample);
+        Some(Contradiction::new(&history, &counterexample, diagnosis, |position| position))
     }
 }
 
@@ -106,7 +116,9 @@ fn status(recorder: &Recorder, history: &History) -> Status {
             // The violation shows when the wrong answer reaches its client.
             let event = history.operations[counterexample.culprit].answered.as_ref().map_or(0, |(event, _)| *event);
             let moment = EventRef { event, at: recorder.time(event) };
-            wrong_answer_breach(history, &counterexample, moment, |position| seconds(recorder.time(position))).into()
+            let diagnosis = Diagnosis::of(&history.operations, &[], &counterexample);
+            let describe_position = |position| seconds(recorder.time(position));
+            wrong_answer_breach(history, &counterexample, diagnosis, moment, describe_position).into()
         }
     }
 }
@@ -115,11 +127,12 @@ fn status(recorder: &Recorder, history: &History) -> Status {
 pub(super) fn wrong_answer_breach(
     history: &History,
     counterexample: &Counterexample,
+    diagnosis: Diagnosis,
     moment: EventRef,
     describe_position: impl Fn(u64) -> String,
 ) -> Breach {
-    let call = history.operations[counterexample.culprit].call.to_string();
+    let cause = Some(diagnosis.to_string());
     let answer = Some(Contrast::of(history, counterexample).wrong);
     let explanation = explain(history, counterexample, describe_position);
-    Breach::new(NAME, moment, in_one_line(&explanation)).kind(BreachKind::WrongAnswer { call, answer })
+    Breach::new(NAME, moment, in_one_line(&explanation)).kind(BreachKind::WrongAnswer { cause, answer })
 }

@@ -29,6 +29,7 @@
 //! | `followers` | the entries that each follower has, by a tap |
 //! | `own_assertions` | the programs' own assertions |
 //! | `history` | the printed history |
+//! | `origins`, `retries`, `known_answers` | the servers behind its answers, the writes that an adapter has sent twice, and the answers that the file accepts |
 //! | `client_checks` | the checks that the built-in client makes by itself |
 //! | `disks` | the disk faults that excuse a failure, or add a caveat to it |
 //! | `resources` | the census of each server, by the user's limits |
@@ -50,6 +51,7 @@ mod followers;
 mod groups;
 mod history;
 mod interim;
+mod known_answers;
 mod leaders;
 mod left_out;
 mod lines;
@@ -58,12 +60,14 @@ mod lookups;
 mod machine_limits;
 mod majority;
 mod members;
+mod origins;
 mod own_assertions;
 mod reached;
 mod recovery;
 mod remedies;
 mod replicas;
 mod resources;
+mod retries;
 mod rulings;
 mod settling;
 mod starts;
@@ -84,6 +88,7 @@ pub use members::OperatorSettings;
 pub use recovery::Clients;
 pub use starts::{STABLE, Starts};
 
+use crate::Breach;
 use crate::assertions::{self, Counts};
 use crate::election_safety;
 use crate::excuse::Excuses;
@@ -97,6 +102,7 @@ use exits::{Exits, Run};
 use fault_periods::FaultPeriods;
 use groups::Groups;
 use history::{PrintedHistory, entry_type};
+use known_answers::KnownFailures;
 use leaders::Leaders;
 use lines::{LongLines, quote, resembles_entry};
 use machine_limits::MachineLimits;
@@ -120,7 +126,7 @@ use settling::leaves_time_to_settle;
 use startup::Startup;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 /// No server or client panics, loops forever or exits with a non-zero code, unless raftbox excuses that. Each program
 /// must start, and each server must stay up. Each client must end within `settle`, and a client that consists of Go
@@ -283,6 +289,13 @@ impl Programs {
         self
     }
 
+    /// Lets the check of the history go on after each wrong answer that `is_known` accepts.
+    #[must_use]
+    pub fn with_known_failures(mut self, is_known: impl Fn(&Breach) -> bool + Send + Sync + 'static) -> Self {
+        self.history.known_failures = Some(KnownFailures(Arc::new(is_known)));
+        self
+    }
+
     /// Sets the level that the transactions of the history must keep.
     #[must_use]
     pub fn with_isolation(mut self, isolation: Isolation) -> Self {
@@ -364,6 +377,7 @@ impl Programs {
         self.facts.observe(observed);
         self.members.observe(observed);
         self.resources.observe(observed);
+        self.history.observe(observed, &self.clients);
 
         // A long line arrives as several events, but the other checkers need it whole.
         match *observed.event {
@@ -411,6 +425,11 @@ impl Programs {
         let settle_window = self.settle_window.as_ref();
         let progress_report = self.replicas.observe(observed, settle_window);
         let role_report = self.leaders.observe(observed, settle_window, &mut self.groups);
+        if let Some(report) = &role_report
+            && !self.leaders.logs.has_several_groups()
+        {
+            self.history.origins.record_role(report);
+        }
         if let Event::Cause(Cause::Boot { .. }) = observed.event {
             self.groups.restart(node);
         } else if let Some(Report::Term { group, term }) = &progress_report {

@@ -78,6 +78,14 @@ impl Config {
         [MAGIC, json!(self).to_string().as_bytes()].concat()
     }
 
+    /// Returns the settings with which the bytes of a program begin, and the module of the adapter after them.
+    #[must_use]
+    pub fn split(bytes: &[u8]) -> Option<(Self, &[u8])> {
+        // JSON has no zero byte, and each module begins with one.
+        let (encoded, module) = bytes.split_at(memchr::memchr(0, bytes).unwrap_or(bytes.len()));
+        Some((Self::decode(encoded)?, module))
+    }
+
     /// Reverses [`Self::encode`]. Returns `None` for other bytes, and for settings with which no client can run.
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let config: Self = serde_json::from_slice(bytes.strip_prefix(MAGIC)?).ok()?;

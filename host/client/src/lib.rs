@@ -65,6 +65,7 @@ pub use compat::Quirks;
 pub use config::Config;
 pub use dialect::Dialect;
 pub use protocol::{Calls, Protocol};
+pub use registers::padded_value;
 
 use adapter::{Watchdog, WithAdapter};
 use background::BackgroundRequests;
@@ -110,9 +111,7 @@ pub fn load(
     bytes: &[u8],
     compile: &dyn Fn(&[u8]) -> Result<Program, ProgramError>,
 ) -> Option<Result<Program, ProgramError>> {
-    // JSON has no zero byte, and each module begins with one.
-    let (encoded, module) = bytes.split_at(memchr::memchr(0, bytes).unwrap_or(bytes.len()));
-    let config = Config::decode(encoded)?;
+    let (config, module) = Config::split(bytes)?;
     if !config.protocol.is_adapter() {
         return Some(Ok(Program::native(Arc::new(config))));
     }

@@ -546,6 +546,21 @@ impl Registers {
     }
 }
 
+/// Returns the text of a register's value. It depends on the number alone, so each client can check those of the others.
+///
+/// # Panics
+/// If the padding does not fit into memory.
+#[must_use]
+pub fn padded_value(value: u64, padding_max: u64) -> String {
+    let mut rng = RandomStream::new(value, Purpose::Program);
+
+    // An odd number has padding up to the whole maximum, 1/8 or 1/64 of it: 2,000, 250 or 31 bytes.
+    // The large values that a scenario asks for always have the maximum.
+    let limit = if value.is_multiple_of(2) { 0 } else { padding_max >> (3 * rng.below(3)) };
+    let padding = if LARGE_VALUES.contains(&value) { padding_max } else { rng.below(limit + 1) };
+    format!("{value}{}", "x".repeat(usize::try_from(padding).expect("padding is small")))
+}
+
 /// Whether a key rarely changes, if the servers can delete.
 fn is_cold_key(key: u32) -> bool {
     key % 3 == 2
@@ -557,15 +572,8 @@ impl Generator for Registers {
         self.rng = RandomStream::new(seed, Purpose::User);
     }
 
-    /// The text depends on the number alone, so each client can check the values of the others.
     fn value_text(&self, value: u64) -> String {
-        let mut rng = RandomStream::new(value, Purpose::Program);
-
-        // An odd number has padding up to the whole maximum, 1/8 or 1/64 of it: 2,000, 250 or 31 bytes.
-        // The large values that a scenario asks for always have the maximum.
-        let limit = if value.is_multiple_of(2) { 0 } else { self.padding_max >> (3 * rng.below(3)) };
-        let padding = if LARGE_VALUES.contains(&value) { self.padding_max } else { rng.below(limit + 1) };
-        format!("{value}{}", "x".repeat(usize::try_from(padding).expect("padding is small")))
+        padded_value(value, self.padding_max)
     }
 
     fn pause(&mut self, is_healed: bool, has_failed: bool) -> Pause {

@@ -22,9 +22,11 @@
 //! | `described_incident` | a sentence of the story that an account can quote |
 //! | `faults` | the faults that are in force at an event |
 //! | `progress` | the indexes that programs have committed and applied |
+//! | `deciding_value` | the value that a wrong answer has missed |
 //! | `timed` | an operation with its events |
 //! | `operations` | sentences about operations: who answered, and after what |
 
+mod deciding_value;
 mod described_incident;
 mod disk_writes;
 mod exchange;
@@ -36,6 +38,7 @@ mod timed;
 mod traffic;
 
 pub use crate::phrases::Describe;
+pub use deciding_value::{DecidingValue, WrittenValue};
 pub(crate) use described_incident::{Category, DescribedIncident};
 pub(crate) use disk_writes::{DiskWrites, Write};
 pub(crate) use timed::TimedOperation;

@@ -68,7 +68,7 @@ mod transactions;
 mod waits;
 
 pub use crate::account_line::Line;
-pub use account::{FailureAccount, LabHints};
+pub use account::{FailureAccount, LabHints, ValuePath};
 pub use saved::SavedAccount;
 pub use {
     crate::account_line::{Lane, Source, WRONG},
@@ -148,6 +148,7 @@ impl FailureAccount {
             samples,
             asked,
             hint,
+            may_pass_with_stale_reads: answers::may_pass_with_stale_reads(evidence, breach),
             suspect,
             has_programs: evidence.has_programs,
             duty: evidence.missed_duty.map(NamedDuty::from),

@@ -294,8 +294,7 @@ impl JudgedRun {
 
             (tag::CONTRADICTION, contradiction) => {
                 let culprit = fields.number();
-                *contradiction =
-                    Some(Contradiction { culprit, instead: Vec::new(), conflict: Vec::new(), seen: Vec::new() });
+                *contradiction = Some(Contradiction { culprit, ..Contradiction::default() });
             }
             (tag::POSSIBLE_ANSWER, Some(contradiction)) => contradiction.instead.push(fields.text().into()),
             (tag::CONFLICT, Some(contradiction)) => contradiction.conflict.push(fields.number()),

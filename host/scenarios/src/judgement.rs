@@ -48,6 +48,8 @@ pub struct Failure {
     pub exit: Option<Exit>,
     /// The bug of a library that has certainly caused it.
     pub library_bug: Option<LibraryBug>,
+    /// The cause of a wrong answer, or the name of an anomaly.
+    pub cause: Option<String>,
     /// The violation, if a checker has found it. A ledger does not keep it.
     pub breach: Option<Breach>,
 }
@@ -85,13 +87,23 @@ impl Failure {
     #[must_use]
     pub fn new(property: &str, event: Option<u64>, what: String) -> Self {
         let group = GroupKey::of_message(property, &what);
-        Self { property: property.to_owned(), event, what, group, exit: None, library_bug: None, breach: None }
+        let property = property.to_owned();
+        Self { property, event, what, group, exit: None, library_bug: None, cause: None, breach: None }
     }
 
     /// Whether it is a violation. Any other failure is a property that could not be decided.
     #[must_use]
     pub fn is_violation(&self) -> bool {
         self.event.is_some()
+    }
+
+    /// Returns its property, with the cause of a wrong answer. Unlike its message, that is equal in each seed.
+    #[must_use]
+    pub fn title(&self) -> String {
+        match &self.cause {
+            Some(cause) => format!("{}: {cause}", self.property),
+            None => self.property.clone(),
+        }
     }
 
     /// Returns its name: its property, or for a program its failed test or its machine.
@@ -113,6 +125,7 @@ impl From<Breach> for Failure {
             group: GroupKey::of(&breach),
             exit: Exit::from_breach(&breach),
             library_bug: breach.library_bug(),
+            cause: breach.cause().map(str::to_owned),
             breach: Some(breach),
         }
     }

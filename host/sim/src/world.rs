@@ -54,6 +54,7 @@ use raftbox_event::{
     Signal, Survivor,
 };
 pub use raftbox_scenario::setup::{Boots, Setup};
+use std::ops::Range;
 use std::rc::Rc;
 use turn::{LogLine, NodeContext, Turn};
 
@@ -287,6 +288,19 @@ impl<E: Engine<Turn>> World<E> {
     pub fn disk(&self, node: NodeId) -> Option<&disk::Disk> {
         let slot = &self.slots[self.slot_index(node)?];
         Some(&slot.context.as_ref().expect("the turn is over").disk)
+    }
+
+    /// Returns the bytes that a node would read from a part of a file. An unknown node has none.
+    ///
+    /// # Panics
+    /// If the engine failed in the last step.
+    pub fn read_file(&mut self, node: NodeId, file: u32, part: Range<u64>) -> Vec<u8> {
+        let Some(index) = self.slot_index(node) else { return Vec::new() };
+        let disk = &mut self.slots[index].context.as_mut().expect("the turn is over").disk;
+        let mut bytes = vec![0; usize::try_from(part.end - part.start).expect("it fits into memory")];
+        let count = disk.read(file, part.start, &mut bytes);
+        bytes.truncate(count as usize);
+        bytes
     }
 
     /// The node's description of its state, for people; `None` while it is down, or if it has none.

@@ -9,7 +9,7 @@
 
 use super::nodes::{Engine, Nodes, with_engine};
 use crate::environment::{ENDS_SEEDS, Environment};
-use raftbox_check::{Breach, Caveat, is_about_answers};
+use raftbox_check::{Breach, Caveat, LINEARIZABILITY, is_about_answers};
 use raftbox_event::trace::Keep;
 use raftbox_event::{EventNumber, NodeId};
 use raftbox_explain::evidence::Evidence;
@@ -20,10 +20,11 @@ use raftbox_scenario::NameRule;
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine as _, Node as _};
-use raftbox_sim::simulation::Simulation;
+use raftbox_sim::simulation::{Simulation, world_for_events};
 use raftbox_sim::stacks::{Events, Wanted};
 use raftbox_tools::early_end::failures_of_trial;
 use raftbox_tools::hunt::recorded_runs::{LoggedLines, RecordedRun};
+use raftbox_tools::value_path;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -83,6 +84,13 @@ impl Nodes {
         }
 
         let mut account = FailureAccount::new(&evidence, breach);
+        if let (Self::Programs(servers), LINEARIZABILITY) = (self, &*breach.property)
+            && let Some(value) = evidence.deciding_value()
+        {
+            let world = world_for_events(servers.engine(&servers.disk), header, events())?;
+            let path = value_path::follow(&value, &servers.stored_form(), events, breach.event, world);
+            account.value = unless_interrupted(path.map(Some), &ENDS_SEEDS)?;
+        }
         account.add_earlier_library_bug(failures);
         if header.plan.scenario.client_count() > 0 {
             // Add the later violations, and the harm: their consequences that clients saw.

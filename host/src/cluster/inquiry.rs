@@ -7,6 +7,8 @@
 
 use super::account::unless_interrupted;
 use super::nodes::{Nodes, with_engine};
+use crate::Error;
+use crate::environment::Environment;
 use raftbox_check::Breach;
 use raftbox_event::Endpoint;
 use raftbox_event::trace::Keep;
@@ -126,6 +128,25 @@ impl Nodes {
 
         needs.extend(faults);
         Ok(if needs.is_empty() { None } else { Some(needs.join("; ")) })
+    }
+
+    /// Runs the plan of a stale read with `stale_reads = true`, and adds the hint to that key if it passes.
+    pub(crate) fn try_stale_reads(
+        &self,
+        header: &Header,
+        account: &mut FailureAccount,
+        environment: &Environment,
+        interrupted: &AtomicBool,
+    ) -> Result<(), Error> {
+        let mut changed = header.clone();
+        let (Self::Programs(servers), Some(client)) = (self, &mut changed.plan.scenario.client) else { return Ok(()) };
+        client.stale_reads = true;
+
+        let result = failures_of_trial(servers.engine_with_stale_reads(environment)?, &changed, None, interrupted);
+        if let Some(failures) = unless_interrupted(result, interrupted)? {
+            account.add_stale_reads_trial(&failures);
+        }
+        Ok(())
     }
 
     /// Whether the plan fails with the variations `cut`, which split TCP streams, and passes with `uncut`.

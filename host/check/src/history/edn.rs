@@ -19,7 +19,7 @@ use super::scope::{LeftOut, Model};
 use super::transactions::reader::{self, Unreadable, needs_transactions};
 use super::transactions::{Isolation, Transactions};
 use super::{Answer, Call, History, Operation, collections, entry, form, log_lines, maps, pairing, porcupine, times};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use super::entry::{EntryType, Trust};
@@ -242,6 +242,43 @@ pub(crate) fn assumed_statuses(text: &str) -> BTreeSet<(String, u16)> {
 pub(crate) fn printed_entry_types(line: &str) -> impl Iterator<Item = (entry::Process<'static>, EntryType)> {
     let entries = maps::read_entries(line, form::Syntax::Json).unwrap_or_default().entries;
     entries.into_iter().map(|entry| (entry.process.into_owned(), entry.kind))
+}
+
+/// An operation in printed lines, whatever its model is.
+#[derive(Clone, Debug)]
+pub(crate) struct PrintedRequest {
+    /// The line of the request.
+    pub(crate) line: u64,
+    pub(crate) result_line: Option<u64>,
+    /// The numbers in its argument. A new value is the last one.
+    pub(crate) numbers: Vec<String>,
+    /// Whether its result says or assumes that it has found another value.
+    pub(crate) is_mismatch: bool,
+}
+
+/// Returns the operations in printed lines, in the order of their requests.
+pub(crate) fn printed_requests(text: &str) -> Vec<PrintedRequest> {
+    let mut requests: Vec<PrintedRequest> = Vec::new();
+    let mut open_by_process = BTreeMap::new();
+    for entry in maps::read_entries(text, form::Syntax::Json).unwrap_or_default().entries {
+        if entry.kind == EntryType::Invoke {
+            open_by_process.insert(entry.process.into_owned(), requests.len());
+            let numbers = numbers_in(&entry.value);
+            requests.push(PrintedRequest { line: entry.line, result_line: None, numbers, is_mismatch: false });
+        } else if let Some(index) = open_by_process.remove(&entry.process.into_owned()) {
+            requests[index].result_line = Some(entry.line);
+            requests[index].is_mismatch = entry.mismatch.is_some();
+        }
+    }
+    requests
+}
+
+fn numbers_in(value: &form::Form<'_>) -> Vec<String> {
+    match value {
+        form::Form::Number(number) => vec![number.to_string()],
+        form::Form::List(items) => items.iter().flat_map(numbers_in).collect(),
+        _ => Vec::new(),
+    }
 }
 
 /// Reads all entries of a text, in any format.

@@ -9,6 +9,7 @@
 //! put 1, get -> 1                  conclusive
 //! ```
 
+use super::diagnosis::Diagnosis;
 use super::edn::{Mistake, Recorded};
 use super::first_values::{first_values, keys_without_default};
 use super::linearizability::{Checked, Counterexample, Initial, Options, Verdict, check_until};
@@ -147,6 +148,12 @@ impl Judgement<'_> {
 }
 
 impl Recorded {
+    /// Returns the kind of the wrong answer in a counterexample of its history.
+    #[must_use]
+    pub fn diagnose(&self, found: &Counterexample) -> Diagnosis {
+        Diagnosis::of(&self.history.operations, self.failed(), found)
+    }
+
     /// Whether the history is linearizable without its reads that found no value. Jepsen's checker Knossos lets such a
     /// read match any value of a register.
     pub fn needs_empty_reads(

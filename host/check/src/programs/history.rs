@@ -7,11 +7,20 @@
 //! The built-in client must guess what a 4xx status means, unless the cluster file lists it. A violation counts only if
 //! it remains without those guesses. Otherwise the run has no result, and the user is asked to list the status.
 //!
+//! Likewise, a violation must remain if each attempt of a write that an adapter has sent twice can take effect.
+//!
 //! The parser and the checker know an entry only by its line number in that text, from 1. This file translates line
 //! numbers back to the events of the run, and to their times.
 
 use super::disks::Disks;
+use super::known_answers::{self, KnownFailures, SKIPPED_MAX};
+use super::origins::Origins;
+use super::retries;
 use super::{Clients, HISTORY, ISOLATION};
+use crate::facts::RaftFacts;
+use crate::history::diagnosis::witnesses::{Change, Witnesses};
+use crate::history::diagnosis::{Case, Diagnosis};
+use crate::history::edn::PrintedRequest;
 use crate::history::entry::{EntryType, Mismatch, Trust};
 use crate::history::judgement::{InconclusiveReason, Judgement};
 use crate::history::linearizability::{Counterexample, Options, Verdict};
@@ -21,12 +30,15 @@ use crate::history::{Answer, Call, History, Operation, edn, shown, stale};
 use crate::linearizability::{count_answers, wrong_answer_breach};
 use crate::{Breach, BreachKind, Contradiction, LINEARIZABILITY, Missing, Ruling, Status};
 use raftbox_event::units::seconds;
-use raftbox_event::{EventNumber, Micros, printable};
-use raftbox_observe::EventRef;
+use raftbox_event::{Effect, Event, EventNumber, Micros, is_client, printable};
 use raftbox_observe::log_line::LogLine;
+use raftbox_observe::streams::Streams;
+use raftbox_observe::{EventRef, Observed, facts};
 use std::borrow::Cow;
+use std::cell::LazyCell;
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Deref;
 
 /// Whether a line is an entry of a history, such as `{"process": 0, "type": "invoke", "f": "read", "key": "x"}`.
 ///
@@ -84,6 +96,18 @@ struct PrintedEntry {
     line: String,
 }
 
+/// The other parts of a run that the judge of its history reads.
+pub(super) struct Run<'a> {
+    pub(super) disks: &'a Disks,
+    pub(super) clients: &'a Clients,
+    pub(super) facts: &'a RaftFacts,
+    /// It matters only if reads may be stale. One current server then suffices for the final reads.
+    pub(super) some_may_lag: bool,
+}
+
+/// The process of the first further attempt of a write. No client has such a number.
+const FIRST_RETRY_PROCESS: u64 = 1 << 40;
+
 /// The entries of all programs, in the order in which they were printed.
 #[derive(Clone, Debug, Default)]
 pub(super) struct PrintedHistory {
@@ -95,11 +119,26 @@ pub(super) struct PrintedHistory {
     pub(super) isolation: Isolation,
     /// The number of entries before the first fault of a clock.
     entries_with_true_clocks: Option<usize>,
+    pub(super) origins: Origins,
+    pub(super) known_failures: Option<KnownFailures>,
+    /// The bytes that adapters have sent.
+    adapter_streams: Streams,
 }
 
 impl PrintedHistory {
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, clients: &Clients) {
+        self.origins.observe(observed.event);
+        if clients.has_adapter
+            && let Event::Effect(Effect::Sent { message, .. }) = observed.event
+            && is_client(message.from.program())
+        {
+            self.adapter_streams.observe(observed);
+        }
+    }
+
     pub(super) fn add(&mut self, moment: EventRef, line: &str) {
         self.entries.push(PrintedEntry { moment, line: line.trim().to_owned() });
+        self.origins.add_entry();
     }
 
     /// Makes the result inconclusive, because the client cannot use the servers, or an entry is unreadable.
@@ -132,16 +171,74 @@ impl PrintedHistory {
     }
 
     /// Judges the history. Returns `None` if the programs have printed none.
-    ///
-    /// `some_may_lag` matters only if reads may be stale. One current server then suffices for the final reads.
-    pub(super) fn judge(&self, disks: &Disks, clients: &Clients, some_may_lag: bool) -> Option<JudgedHistory> {
+    pub(super) fn judge(&self, run: &Run<'_>) -> Option<JudgedHistory> {
+        let judged = self.judge_as_printed(run)?;
+        match judged.ruling.breach() {
+            Some(breach) if run.clients.has_adapter => self.judge_with_retries(breach, run).or(Some(judged)),
+            _ => Some(judged),
+        }
+    }
+
+    /// Returns the result that replaces a violation, if the hidden attempts of writes can explain that one.
+    fn judge_with_retries(&self, breach: &Breach, run: &Run<'_>) -> Option<JudgedHistory> {
+        let requests = edn::printed_requests(&self.text());
+        let event_of = |line| self.event_of_line_or_last(line).number();
+        let events_of =
+            |request: &PrintedRequest| event_of(request.line)..request.result_line.map_or(EventNumber::MAX, event_of);
+        let repeated = retries::find(&requests, &self.adapter_streams, &events_of);
+        if repeated.is_empty() {
+            return None;
+        }
+
+        let judge = |count: usize| self.with_further_attempts(&repeated[..count]).judge_as_printed(run);
+        let has_breach = |judged: &JudgedHistory| judged.ruling.breach().is_some_and(|one| one.event == breach.event);
+        let mut judged = judge(repeated.len()).filter(|judged| !has_breach(judged))?;
+        judged.operations.retain(|operation| operation.process < FIRST_RETRY_PROCESS);
+        if judged.ruling.is_violated() {
+            return Some(judged);
+        }
+
+        // Name the first write with whose attempts the violation is gone.
+        let counts = Vec::from_iter(1..repeated.len());
+        let (write, sends) =
+            repeated[counts.partition_point(|count| judge(*count).is_some_and(|one| has_breach(&one)))];
+        judged.ruling.status = Status::Unknown(format!(
+            "the history is wrong only if the write of {} at {} was sent once, but the adapter sent it {}. Switch off \
+             the retries of your SDK",
+            write.numbers.last()?,
+            seconds(self.event_of_line_or_last(write.line).at),
+            if sends == 2 { "twice".into() } else { format!("{sends} times") },
+        ));
+        Some(judged)
+    }
+
+    /// Returns this history with a request without a result for each further attempt of these writes.
+    fn with_further_attempts(&self, repeated: &[(&PrintedRequest, usize)]) -> Self {
+        let mut history = Self { adapter_streams: Streams::default(), ..self.clone() };
+        let mut process = FIRST_RETRY_PROCESS;
+        for (write, sends) in repeated.iter().rev() {
+            let index = usize::try_from(write.line).expect("it counts lines in memory");
+            let request = &self.entries[index - 1];
+            // The built-in client prints the process first.
+            let (_, other_fields) = request.line.split_once(',').unwrap_or_default();
+            for _ in 1..*sends {
+                process += 1;
+                let line = format!("{{\"process\": {process},{other_fields}");
+                history.entries.insert(index, PrintedEntry { moment: request.moment, line });
+                history.origins.witnesses.insert_entry(index);
+            }
+        }
+        history
+    }
+
+    fn judge_as_printed(&self, run: &Run<'_>) -> Option<JudgedHistory> {
         if let Some(reason) = &self.inconclusive_reason {
             let property = if self.isolation.has_real_time() { LINEARIZABILITY } else { ISOLATION };
             let ruling = Ruling::new(property, Status::Unknown(reason.clone()));
             return Some(JudgedHistory::without_operations(ruling));
         }
 
-        let judge = |trust: Trust<'_>| self.judge_trusting(trust, disks, clients, some_may_lag);
+        let judge = |trust: Trust<'_>| self.judge_trusting(trust, run);
         let trusting = judge(Trust { mismatch: Mismatch::Assumed, ..Trust::USUAL })?;
         let Some(breach) = trusting.ruling.breach() else { return Some(trusting) };
 
@@ -166,20 +263,14 @@ impl PrintedHistory {
     }
 
     /// Judges the history with some of the client's guesses.
-    fn judge_trusting(
-        &self,
-        trust: Trust<'_>,
-        disks: &Disks,
-        clients: &Clients,
-        some_may_lag: bool,
-    ) -> Option<JudgedHistory> {
+    fn judge_trusting(&self, trust: Trust<'_>, run: &Run<'_>) -> Option<JudgedHistory> {
         let first_entry = self.entries.first()?;
         let without_result = |mistake: &edn::Mistake| {
             let moment = self.event_of_line(mistake.line).unwrap_or(first_entry.moment);
             let reason = format!("the history cannot be judged: {}: {}", seconds(moment.at), printable(&mistake.what));
             Some(JudgedHistory::without_operations(Ruling::new(HISTORY, Status::Unknown(reason))))
         };
-        let promises = self.promises(some_may_lag);
+        let promises = self.promises(run.some_may_lag);
         let mut recorded = match edn::parse_printed_trusting(&self.text(), trust, promises) {
             Ok(recorded) => recorded,
             Err(mistake) => return without_result(&mistake),
@@ -192,14 +283,50 @@ impl PrintedHistory {
         if let Some(transactions) = &mut recorded.transactions {
             transactions.allows_stale_reads = self.final_reads_after.is_some();
         }
-        let Judgement { checked, anomaly, mut inconclusive_reason, .. } = first_violation(&recorded, clients);
+
+        // Only a wrong answer needs the witnesses.
+        let witnesses = LazyCell::new(|| self.witnesses(run));
+        let judge = |recorded: &edn::Recorded| self.judge_recorded(recorded, unfiltered.as_deref(), &witnesses, run);
+        let mut judged = judge(&recorded);
+
+        let mut known_rulings: Vec<Ruling> = Vec::new();
+        let has_only_registers = recorded.transactions.is_none() && !recorded.has_collections();
+        for _ in 0..SKIPPED_MAX {
+            let (Some(culprit), Some(breach)) = (judged.culprit_index, judged.ruling.breach()) else { break };
+            if !has_only_registers || !self.known_failures.as_ref().is_some_and(|is_known| is_known.0(breach)) {
+                break;
+            }
+            if !known_rulings.iter().filter_map(Ruling::breach).any(|other| other.cause() == breach.cause()) {
+                known_rulings.push(judged.ruling.clone());
+            }
+
+            known_answers::skip(&mut recorded.history.operations, culprit);
+            let rest = judge(&recorded);
+            if !rest.ruling.is_violated() {
+                break;
+            }
+            judged = rest;
+        }
+        known_rulings.retain(|ruling| *ruling != judged.ruling);
+        Some(JudgedHistory { known_rulings, ..judged })
+    }
+
+    /// Judges a parsed history. `unfiltered` has its operations from before stale reads were removed.
+    fn judge_recorded(
+        &self,
+        recorded: &edn::Recorded,
+        unfiltered: Option<&[Operation]>,
+        witnesses: &dyn Deref<Target = Witnesses>,
+        run: &Run<'_>,
+    ) -> JudgedHistory {
+        let Judgement { checked, anomaly, mut inconclusive_reason, .. } = first_violation(recorded, run.clients);
         // The checker has not seen the removed reads. If any read has returned a value, the history shows something.
-        if unfiltered.iter().flatten().any(|operation| value_read(operation).is_some()) {
+        if unfiltered.unwrap_or_default().iter().any(|operation| value_read(operation).is_some()) {
             inconclusive_reason.take_if(|reason| reason.shows_nothing());
         }
 
         let history = &recorded.history;
-        let (operations, failed) = listed_operations(&recorded, unfiltered, &checked.report.verdict);
+        let (operations, failed) = listed_operations(recorded, unfiltered, &checked.report.verdict);
         let (property, examined) = match &recorded.transactions {
             Some(transactions) => (ISOLATION, transactions.counts().acknowledged),
             None => (LINEARIZABILITY, count_answers(history)),
@@ -215,20 +342,45 @@ impl PrintedHistory {
 
         judged.ruling.status = match checked.report.verdict {
             _ if let Some((transactions, anomaly)) = recorded.transactions.as_ref().zip(anomaly) => {
-                disks.with_posix_caveat(self.record_anomaly(transactions.explain(&anomaly), &mut judged)).into()
+                run.disks.with_posix_caveat(self.record_anomaly(transactions.explain(&anomaly), &mut judged)).into()
             }
             Verdict::Not(counterexample) => {
-                let breach = self.describe_violation(&recorded, &counterexample);
+                let all = unfiltered.unwrap_or(&history.operations);
+                let case = Case::new(&history.operations, all, recorded.failed(), &counterexample);
+                let diagnosis = case.diagnose(Some(witnesses));
+                let breach = self.describe_violation(recorded, &counterexample, diagnosis);
                 let event_number = |line| self.event_of_line(line).unwrap_or_default().event;
-                judged.contradiction = Some(Contradiction::new(history, &counterexample, event_number));
+                judged.contradiction = Some(Contradiction::new(history, &counterexample, diagnosis, event_number));
+                judged.culprit_index = Some(counterexample.culprit);
                 judged.ruling.property = LINEARIZABILITY;
                 judged.includes_linearizability = false;
-                disks.with_posix_caveat(breach).into()
+                run.disks.with_posix_caveat(breach).into()
             }
             Verdict::Unknown(_) => Status::Unknown("the history needs too much memory to check".into()),
             Verdict::Linearizable => status_without_violation(inconclusive_reason),
         };
-        Some(judged)
+        judged
+    }
+
+    /// Returns the servers behind the answers, with the snapshots that their facts report.
+    fn witnesses(&self, run: &Run<'_>) -> Witnesses {
+        let entries_before = |at: Micros| self.entries.partition_point(|entry| entry.moment.at < at) as u64;
+        let mismatches = edn::printed_requests(&self.text()).into_iter().filter(|request| request.is_mismatch);
+        let mut witnesses = Witnesses {
+            mismatches: mismatches.map(|request| request.line).collect(),
+            faults_end: entries_before(run.clients.faults_end),
+            final_reads_after: self.final_reads_after.map(entries_before),
+            ..self.origins.witnesses.clone()
+        };
+        for (moment, server, fact) in run.facts.all() {
+            let change = match fact.change {
+                facts::Change::Snapshot { .. } => Change::TakesSnapshot,
+                facts::Change::Install { .. } => Change::InstallsSnapshot,
+                _ => continue,
+            };
+            witnesses.changes.push((entries_before(moment.at), server, change));
+        }
+        witnesses
     }
 
     /// Adds an anomaly to `judged`, and returns its violation, at the event that printed the last answer that it needs.
@@ -243,7 +395,7 @@ impl PrintedHistory {
         }
         let mut conflict = Vec::from_iter(anomaly.participants.iter().map(|one| one.operation.asked));
         let culprit = conflict.remove(anomaly.culprit);
-        judged.contradiction = Some(Contradiction { culprit, instead: Vec::new(), conflict, seen: Vec::new() });
+        judged.contradiction = Some(Contradiction { culprit, conflict, ..Contradiction::default() });
         judged.anomaly = Some(anomaly);
         breach
     }
@@ -257,7 +409,12 @@ impl PrintedHistory {
     }
 
     /// Returns the violation for an impossible answer, at the event that printed this answer.
-    fn describe_violation(&self, recorded: &edn::Recorded, counterexample: &Counterexample) -> Breach {
+    fn describe_violation(
+        &self,
+        recorded: &edn::Recorded,
+        counterexample: &Counterexample,
+        diagnosis: Diagnosis,
+    ) -> Breach {
         let history = &recorded.history;
         let moment = match history.operations.get(counterexample.culprit) {
             Some(Operation { answered: Some((line, _)), .. }) => self.event_of_line_or_last(*line),
@@ -268,7 +425,7 @@ impl PrintedHistory {
             None => recorded.place(line),
         };
 
-        let mut breach = wrong_answer_breach(history, counterexample, moment, format_time);
+        let mut breach = wrong_answer_breach(history, counterexample, diagnosis, moment, format_time);
         breach.sentence.extend(self.describe_rejected_write(history, recorded.failed()));
         breach
     }
@@ -370,10 +527,10 @@ fn first_violation<'a>(recorded: &'a edn::Recorded, clients: &Clients) -> Judgem
 /// has the operations from before stale reads were removed.
 fn listed_operations(
     recorded: &edn::Recorded,
-    unfiltered: Option<Vec<Operation>>,
+    unfiltered: Option<&[Operation]>,
     verdict: &Verdict,
 ) -> (Vec<Operation>, Vec<Operation>) {
-    let projections = unfiltered.unwrap_or_else(|| recorded.history.operations.clone());
+    let projections = unfiltered.unwrap_or(&recorded.history.operations).to_vec();
     let Some(transactions) = &recorded.transactions else { return (projections, recorded.failed().to_vec()) };
     let (mut operations, mut failed) = transactions.whole_operations();
 
@@ -455,6 +612,10 @@ fn value_read(operation: &Operation) -> Option<&[u8]> {
 pub struct JudgedHistory {
     /// The property, and whether the history has it.
     pub ruling: Ruling,
+    /// The wrong answers before that ruling which the cluster file accepts, one for each cause.
+    known_rulings: Vec<Ruling>,
+    /// The index of the wrong answer among the judged operations.
+    culprit_index: Option<usize>,
     /// Whether that ruling is on strict serializability, which includes the linearizability of each key.
     includes_linearizability: bool,
     /// The operations. A transaction is one of them.
@@ -478,13 +639,15 @@ impl JudgedHistory {
     pub(super) fn rulings(&self) -> impl Iterator<Item = Ruling> {
         let is_implied = self.includes_linearizability && !self.ruling.is_violated();
         let implied = is_implied.then(|| Ruling { property: LINEARIZABILITY, ..self.ruling.clone() });
-        implied.into_iter().chain([self.ruling.clone()])
+        implied.into_iter().chain(self.known_rulings.clone()).chain([self.ruling.clone()])
     }
 
     /// The result for a history that was not parsed.
     fn without_operations(ruling: Ruling) -> Self {
         Self {
             ruling,
+            known_rulings: Vec::new(),
+            culprit_index: None,
             includes_linearizability: false,
             anomaly: None,
             operations: Vec::new(),

@@ -35,6 +35,8 @@ pub struct Clients {
     pub is_built_in: bool,
     /// Whether the built-in client sends operations.
     pub has_built_in: bool,
+    /// Whether it sends them through an *adapter*, the user's own functions.
+    pub has_adapter: bool,
     /// Whether it tries each server. Only then does a time without a success show that no server works.
     pub tries_all_servers: bool,
     /// Whether no value that the clients write can be in the servers from before the run.

@@ -7,6 +7,7 @@
 //! reason why a failure does not count, such as a disk fault. The *settle window* is the time after the faults in which
 //! the cluster must recover. A `Breach` is a violation.
 
+use super::history::Run;
 use super::{JudgedHistory, LIVENESS, LOG_RULES, MEMBER_CATCHES_UP, PROGRAMS, Programs};
 use crate::excuse::{ExcuseReason, Excuses};
 use crate::facts::{self, JudgedFacts, RescueKind};
@@ -27,7 +28,7 @@ impl Programs {
         // A replica with a wrong state is reported already. Its stale answers must not count as a second violation.
         let has_diverged = self.replicas.ruling(&self.disks).is_some_and(|ruling| ruling.is_violated());
         let some_may_lag = has_diverged || self.server_that_may_lag().is_some();
-        self.history.judge(&self.disks, &self.clients, some_may_lag)
+        self.history.judge(&Run { disks: &self.disks, clients: &self.clients, facts: &self.facts, some_may_lag })
     }
 
     /// The ruling on each property, with that on the `history` last. Each different failure of a program has its own.

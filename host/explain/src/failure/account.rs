@@ -13,7 +13,7 @@ use super::transactions::NamedAnomaly;
 use crate::account_line::{LABEL_MAX, Lane, Line};
 use crate::story::seconds;
 use raftbox_check::duties::MissedDuty;
-use raftbox_check::{Breach, BreachKind, STATE_MACHINE_SAFETY, is_seen_by_clients};
+use raftbox_check::{Breach, BreachKind, is_seen_by_clients};
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, abridged, printable};
 use raftbox_observe::source::Frame;
 use raftbox_scenario::judgement::{Failure, GroupKey};
@@ -22,6 +22,8 @@ use std::collections::BTreeSet;
 
 const BBOLT_HINT: &str = "bbolt never syncs the folder of a new file, which is safe only on file systems like ext4. Sync the \
     folder after opening the store, or, if this is intended, set `disk.names = \"ext4\"`";
+
+const STALE_READS_HINT: &str = "if this is intended, `stale_reads = true` in [client] allows reads of old values";
 
 /// The account of a failure. It has at most nine events, each with the places in the source that raftbox knows.
 #[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -52,6 +54,9 @@ pub struct FailureAccount {
     /// and its `cycle`, as in the JSON of `raftbox check`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) anomaly: Option<NamedAnomaly>,
+    /// For a wrong answer: where the deciding value went, as sentences about the `network` and the `disks`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<ValuePath>,
     /// The violation without its circumstances. It is for the picture, and can change in any release.
     pub(super) headline: String,
     /// The harm, if it comes after these events. It is for the picture, and can change in any release.
@@ -86,7 +91,7 @@ pub struct FailureAccount {
     /// For each kind of step that raftbox has asked a server's library for: a sentence with the key that stops it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) asked: Vec<String>,
-    /// Advice that the run supports, such as the key `stale_reads` after a stale read.
+    /// Advice that the run supports, such as the key `stale_reads` if the seed passes with it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) hint: Option<String>,
     /// After a crash with `disk.names = "posix"`: whether the seed also fails with `"ext4"`, as text.
@@ -108,8 +113,20 @@ pub struct FailureAccount {
     /// The server whose faults probably matter. Further runs test whether the failure needs them.
     #[serde(skip)]
     pub suspect: Option<NodeId>,
+    /// Whether it is worth a run with the key `stale_reads`.
+    #[serde(skip)]
+    pub may_pass_with_stale_reads: bool,
     #[serde(skip)]
     pub(super) has_programs: bool,
+}
+
+/// The path of the value that decides a wrong answer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ValuePath {
+    /// The value, and the servers that it has reached.
+    pub network: String,
+    /// The files that have held it. It is `None` if the servers write none, or if the run cannot be repeated.
+    pub disks: Option<String>,
 }
 
 /// A step that a node should have taken, in words.
@@ -235,6 +252,9 @@ impl FailureAccount {
         texts.extend(copy.faults.iter_mut().chain(&mut copy.moves).chain(&mut copy.asked).chain(&mut copy.later));
         texts.extend([&mut copy.unknown, &mut copy.earlier, &mut copy.harm, &mut copy.hint].into_iter().flatten());
         texts.extend([&mut copy.disk, &mut copy.age, &mut copy.needed, &mut copy.certain].into_iter().flatten());
+        if let Some(ValuePath { network, disks }) = &mut copy.value {
+            texts.extend(disks.iter_mut().chain([network]));
+        }
         texts.extend(copy.messages.iter_mut().map(|arrow| &mut arrow.text));
         texts.extend(copy.waits.iter_mut().map(|wait| &mut wait.text));
 
@@ -332,11 +352,6 @@ impl FailureAccount {
         self.later = others.map(|failure| failure.property.clone()).collect();
         self.later.dedup();
 
-        // The hint can suggest allowing stale reads. That would mislead if the state machines of the replicas differ.
-        if failures.iter().any(|failure| failure.property == STATE_MACHINE_SAFETY && failure.breach.is_some()) {
-            self.hint = None;
-        }
-
         if is_harm(&self.breach) {
             return;
         }
@@ -380,6 +395,13 @@ impl FailureAccount {
 
         if failures.is_empty() && self.loses_file_of_bbolt() {
             self.hint = Some(BBOLT_HINT.into());
+        }
+    }
+
+    /// Adds the result of its seed with `stale_reads = true`. `failures` are those of that run.
+    pub fn add_stale_reads_trial(&mut self, failures: &[Failure]) {
+        if failures.is_empty() {
+            self.hint = Some(STALE_READS_HINT.into());
         }
     }
 

@@ -20,8 +20,9 @@ use super::{losses, snapshots};
 use crate::evidence::{Category, DescribedIncident};
 use crate::evidence::{Evidence, TimedOperation};
 use crate::phrases::node_names;
-use raftbox_check::Contradiction;
+use raftbox_check::history::diagnosis::Kind;
 use raftbox_check::history::{Call, shown};
+use raftbox_check::{Breach, Contradiction, LINEARIZABILITY};
 use raftbox_event::{EventNumber, NodeId};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -119,7 +120,7 @@ pub(super) fn explain(chain: &mut Chain<'_>) -> Option<WrongAnswer> {
     if !has_lost_write {
         let is_old_value = culprit.operation.call == Call::Get && (source.is_some() || culprit.found_value().is_none());
         if is_old_value && evidence.servers > 1 {
-            chain.hint = stale_reads_hint(chain, culprit, &missed);
+            chain.hint = describe_rule_of_stale_reads(evidence, culprit, &missed);
         }
         chain.add(evidence.peer_trigger_line(culprit));
         chain.add(repeats.into_iter().map(|repeat| repeat.line));
@@ -140,20 +141,25 @@ pub(super) fn explain(chain: &mut Chain<'_>) -> Option<WrongAnswer> {
     Some(WrongAnswer { server, sentence: describe_violation(evidence, culprit, source, server) })
 }
 
-/// Returns the advice after a read of an old value, if the run supports any.
-fn stale_reads_hint(chain: &Chain<'_>, read: &TimedOperation, missed: &[&TimedOperation]) -> Option<String> {
-    let evidence = chain.evidence;
-    if evidence.stale_reads? {
-        let rule = "`stale_reads` allows old values, but in the end each server must return the latest one";
-        let current = servers_with_latest_value(evidence, read, missed);
-        return Some(if current.is_empty() { rule.into() } else { format!("{rule}, as {} did", node_names(&current)) });
-    }
+/// Whether a violation is a stale read, and the client has a key that allows those. Only another run can confirm that.
+pub(super) fn may_pass_with_stale_reads(evidence: &Evidence, breach: &Breach) -> bool {
+    let diagnosis = evidence.contradiction.as_ref().and_then(|contradiction| contradiction.diagnosis);
+    let is_stale_read = diagnosis.is_some_and(|diagnosis| diagnosis.kind == Kind::StaleRead);
+    breach.property == LINEARIZABILITY && is_stale_read && evidence.stale_reads == Some(false)
+}
 
-    // A server whose state was replaced since the missed write can have lost it, and does not only lag.
-    let since = missed.iter().map(|op| op.began.number()).min()?;
-    let server = evidence.deciding_server(read)?;
-    let may_have_lost = snapshots::has_new_state(chain, server, &(since..read.last_event().number()));
-    (!may_have_lost).then(|| "if this is intended, `stale_reads = true` in [client] allows reads of old values".into())
+/// Says why a read of an old value is wrong, if the cluster file allows stale reads.
+fn describe_rule_of_stale_reads(
+    evidence: &Evidence,
+    read: &TimedOperation,
+    missed: &[&TimedOperation],
+) -> Option<String> {
+    if evidence.stale_reads != Some(true) {
+        return None;
+    }
+    let rule = "`stale_reads` allows old values, but in the end each server must return the latest one";
+    let current = servers_with_latest_value(evidence, read, missed);
+    Some(if current.is_empty() { rule.into() } else { format!("{rule}, as {} did", node_names(&current)) })
 }
 
 /// Returns the servers whose last read before the next change of the key has returned a value that `read` has missed.

@@ -108,13 +108,6 @@ pub(super) fn add_state_origin(chain: &mut Chain<'_>, node: NodeId, events: &Ran
     }
 }
 
-/// Whether a server has restarted or installed a snapshot in `events`.
-pub(super) fn has_new_state(chain: &Chain<'_>, node: NodeId, events: &Range<EventNumber>) -> bool {
-    let mut facts = facts_before(chain, events.end).take_while(|(output, _)| output.moment.number() >= events.start);
-    facts.any(|(output, fact)| output.node == node && matches!(fact.change, Change::Install { .. }))
-        || last_state_reset(chain, node, events).is_some()
-}
-
 fn reports_install_at(chain: &Chain<'_>, node: NodeId, at: Micros) -> bool {
     facts_before(chain, EventNumber::MAX).any(|(output, fact)| {
         output.node == node && output.moment.at == at && matches!(fact.change, Change::Install { .. })

@@ -88,7 +88,12 @@ impl FailureAccount {
 
     /// Returns the findings that follow from the failing run alone.
     pub(super) fn findings_of_run(&self, length: Length) -> Vec<Finding> {
-        let mut findings = Vec::from_iter(self.moves.iter().map(|quote| ("move", quote.clone())));
+        let mut findings = Vec::new();
+        if let Some(value) = &self.value {
+            findings.push(("value", value.network.clone()));
+            findings.extend(value.disks.clone().map(|sentence| ("files", sentence)));
+        }
+        findings.extend(self.moves.iter().map(|quote| ("move", quote.clone())));
         findings.extend(self.asked.iter().map(|sentence| ("asked", sentence.clone())));
 
         let waits = Vec::from_iter(self.waits.iter().filter(|wait| length == Length::Long || !wait.is_idle));

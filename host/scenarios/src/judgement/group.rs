@@ -33,9 +33,10 @@ impl GroupKey {
             .caveats
             .retain(|caveat| !matches!(caveat, Caveat::PosixNames | Caveat::Names(_) | Caveat::DamagedDisk(_)));
         match &breach.kind {
-            // The operations around a wrong answer differ in each run, so only its kind counts.
-            BreachKind::WrongAnswer { call, .. } => Self::of_message(&breach.property, call),
-            BreachKind::Anomaly { name } => Self::of_message(&breach.property, name),
+            // The operations around a wrong answer differ in each run, so only its cause counts.
+            BreachKind::WrongAnswer { .. } | BreachKind::Anomaly { .. } => {
+                Self::of_message(&breach.property, breach.cause().unwrap_or_default())
+            }
             BreachKind::Exit { test, message, .. } => {
                 Self::new(&breach.property, test.as_deref(), &breach.with_caveats(message))
             }

@@ -54,6 +54,12 @@ impl Known {
         ruling.breach().is_some_and(|breach| all.iter().any(|known| known.is(breach)))
     }
 
+    /// Returns a function that says whether a violation is one of these failures.
+    pub(crate) fn acceptor(all: &[Self]) -> impl Fn(&Breach) -> bool + use<> {
+        let all = all.to_vec();
+        move |breach| all.iter().any(|known| known.is(breach))
+    }
+
     pub(crate) fn check(all: &[Self]) -> Checked {
         for (index, Self { property, message, reason }) in all.iter().enumerate() {
             let what = if raftbox_check::known(property).is_none() {

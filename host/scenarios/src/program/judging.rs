@@ -13,6 +13,7 @@
 //! ```
 
 use super::{BUILT_IN_RULES_KEY, ProgramKey};
+use crate::judgement::Known;
 use crate::limits::Limits;
 use crate::plan::Plan;
 use crate::step::{Act, Name};
@@ -57,6 +58,7 @@ impl Plan {
             .with_clients(scenario.client_checks())
             .with_operator(scenario.operator_checks())
             .with_stale_reads(middle_of_pause)
+            .with_known_failures(Known::acceptor(&scenario.known))
             .with_isolation(scenario.isolation())
             .with_replicas(scenario.progress_reader(), majority_timeout)
             .with_limits(scenario.limits.as_ref().map(Limits::amounts).unwrap_or_default())
@@ -212,6 +214,7 @@ impl Scenario {
             exist: self.client_programs() > 0,
             is_built_in: self.built_in_clients().next().is_some(),
             has_built_in: has_workload && self.built_in_clients().next().is_some(),
+            has_adapter: self.built_in_clients().any(|client| client.protocol == Some(Protocol::Adapter)),
             tries_all_servers: self.built_in_clients().any(|client| client.servers.is_empty()),
             write_only_new_values: self.clients_write_only_new_values(),
         }

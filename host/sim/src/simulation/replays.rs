@@ -87,6 +87,16 @@ impl<'a> RecordedStep<'a> {
         })
     }
 
+    /// Applies its cause to a world that has had the steps before it. Returns whether that gives the same events.
+    ///
+    /// # Errors
+    /// If the engine failed.
+    pub fn repeats_in<E: Engine<Turn>>(&self, world: &mut World<E>) -> Result<bool, Abort> {
+        let repeated = world.apply(self.at, &self.cause)?;
+        let has_same_count = repeated.ends().len() == self.effects.len() + 1;
+        Ok(has_same_count && (1..).zip(&self.effects).all(|(index, effect)| repeated.event(index) == *effect))
+    }
+
     /// Returns its other events with their numbers.
     pub fn numbered_effects(&self) -> impl Iterator<Item = (EventNumber, &Event<'a>)> {
         (self.first.get() + 1..).map(EventNumber::new).zip(&self.effects)

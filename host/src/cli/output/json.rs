@@ -180,6 +180,9 @@ pub(crate) struct FailureJson {
     event: Option<u64>,
     /// The failure in words.
     message: String,
+    /// For a wrong answer or an anomaly: its headline, such as `lost write after a restart`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cause: Option<String>,
     /// The bug of a library that has certainly caused it, such as `hashicorp-raft/term-falls`, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     library_bug: Option<LibraryBug>,
@@ -201,6 +204,7 @@ impl FailureJson {
             name: failure.name().into(),
             event: failure.event,
             message,
+            cause: failure.cause.clone(),
             library_bug: failure.library_bug,
         }
     }

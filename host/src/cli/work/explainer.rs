@@ -211,6 +211,11 @@ impl<'a> Explainer<'a> {
             let needed_faults = self.nodes.try_suspects(header, &seed_account.account, self.threads, stop)?;
             seed_account.account.needed = self.nodes.try_usual_choices(header, needed_faults, stop)?;
         }
+        if seed_account.account.may_pass_with_stale_reads {
+            let _progress =
+                self.environment.show_progress(&format!("trying seed {} with stale reads", header.plan.seed));
+            self.nodes.try_stale_reads(header, &mut seed_account.account, self.environment, stop)?;
+        }
 
         if case.wants_likelihood {
             let wait = self.environment.show_progress("measuring the likelihood");

@@ -42,6 +42,7 @@ pub fn is_alike(original: &Breach, other: &Breach) -> bool {
     original.property == other.property
         && original.library_bug() == other.library_bug()
         && is_excusable(original) == is_excusable(other)
+        && original.cause() == other.cause()
         && (!is_exit || GroupKey::of(original) == GroupKey::of(other))
 }
 

@@ -81,15 +81,19 @@ struct StoredGroup {
     exit: Option<Exit>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     library_bug: Option<LibraryBug>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cause: Option<String>,
 }
 
 impl StoredGroup {
     fn from_failure(failure: &Failure) -> Self {
-        Self { key: failure.group.clone(), exit: failure.exit.clone(), library_bug: failure.library_bug }
+        let Failure { group, exit, library_bug, cause, .. } = failure.clone();
+        Self { key: group, exit, library_bug, cause }
     }
 
     fn into_failure(self, StoredFailure { property, event, what }: StoredFailure) -> Failure {
-        Failure { property, event, what, group: self.key, exit: self.exit, library_bug: self.library_bug, breach: None }
+        let Self { key, exit, library_bug, cause } = self;
+        Failure { property, event, what, group: key, exit, library_bug, cause, breach: None }
     }
 }
 
@@ -374,7 +378,7 @@ fn masked_failure(failure: &Failure, secrets: &Secrets) -> Failure {
     let exit = failure.exit.clone().map(|exit| Exit { message: secrets.masked_text(&exit.message), ..exit });
 
     // A key has the words of its message without their digits, so no mask would find a secret there.
-    let group = if what == failure.what || failure.library_bug.is_some() {
+    let group = if what == failure.what || failure.library_bug.is_some() || failure.cause.is_some() {
         failure.group.clone()
     } else {
         GroupKey::of_message(&failure.property, exit.as_ref().map_or(&what, |exit| &exit.message))

@@ -83,6 +83,8 @@ struct Limit {
 
 #[derive(Serialize)]
 struct Violation {
+    /// If violated: the kind of the wrong answer, such as `stale read`, or the name of the anomaly.
+    cause: String,
     /// If violated: the explanation, in one line.
     what: String,
     /// If violated: the operation with the first impossible answer.
@@ -185,6 +187,7 @@ fn violation_json(loaded: &LoadedHistory, counterexample: &Counterexample) -> Vi
 
     let explanation = explain(history, counterexample, |position| loaded.describe_position(position));
     Violation {
+        cause: loaded.recorded.diagnose(counterexample).to_string(),
         what: in_one_line(&explanation),
         culprit,
         possible: contrast.possible,
@@ -197,7 +200,15 @@ fn violation_of_anomaly(loaded: &LoadedHistory, explanation: &Explanation) -> Vi
     let mut conflict =
         Vec::from_iter(explanation.participants.iter().map(|one| operation_json(loaded, &one.operation)));
     let culprit = conflict.remove(explanation.culprit);
-    Violation { what: explanation.in_one_line(), culprit, possible: Vec::new(), conflict, written_by: Vec::new() }
+    let cause = explanation.kind.name().to_owned();
+    Violation {
+        cause,
+        what: explanation.in_one_line(),
+        culprit,
+        possible: Vec::new(),
+        conflict,
+        written_by: Vec::new(),
+    }
 }
 
 fn anomaly_json(loaded: &LoadedHistory, explanation: &Explanation) -> AnomalyJson {

@@ -38,7 +38,8 @@ pub(crate) fn print_result(
             Some((format!("not {}: {}", loaded.promise(), anomaly.title()), anomaly.lines(&name_time)))
         }
         (None, Verdict::Not(found)) => {
-            Some(("not linearizable".into(), explain(&loaded.recorded.history, found, name_time)))
+            let verdict = format!("not linearizable: {}", loaded.recorded.diagnose(found));
+            Some((verdict, explain(&loaded.recorded.history, found, name_time)))
         }
         (None, _) => None,
     };

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | the path of a kept file | a failure with its groups; an error if it has no result |
 //! | `search` | an error if the search as a whole has no result |
-//! | the property or test of each group | a failure with its command and its account |
+//! | the property or test of each group, with the cause of a wrong answer | a failure with its command and its account |
 //!
 //! A *group* has failures that differ only in details. Its *account* lists the few events that led to one of
 //! them. A *kept file* is a regression test from `raftbox keep`. Known failures and passed tests get the cases of
@@ -62,13 +62,13 @@ fn kept_case(
 
 fn group_cases(summary: &Summary, accounts: &[SeedAccount], secrets: &Secrets) -> Vec<TestCase> {
     let mut cases = Vec::new();
-    let mut counts = BTreeMap::<&str, u32>::new();
+    let mut counts = BTreeMap::<String, u32>::new();
     for group in summary.groups_by_frequency() {
-        // Several groups can violate one property, and each case needs its own name.
-        let property = &group.first.property;
-        let count = counts.entry(property).or_default();
+        // Several groups can have one title, and each case needs its own name.
+        let title = group.first.title();
+        let count = counts.entry(title.clone()).or_default();
         *count += 1;
-        let name = if *count == 1 { property.clone() } else { format!("{property} ({count})") };
+        let name = if *count == 1 { title } else { format!("{title} ({count})") };
 
         let mut status = status(group, summary);
         status.set_description(describe(group, summary, accounts, secrets));

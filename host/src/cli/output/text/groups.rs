@@ -21,7 +21,7 @@ use crate::cli::results::account::SeedAccount;
 use crate::cluster::Built;
 use crate::environment::Environment;
 use anstyle::Style;
-use raftbox_check::{BreachKind, Caveat, Clue};
+use raftbox_check::{Caveat, Clue};
 use raftbox_explain::failure::{BriefRow, Line, RowKind};
 use raftbox_explain::story::FAULT;
 use raftbox_scenario::judgement::Failure;
@@ -41,12 +41,7 @@ pub(crate) fn pace_lines(tested: Tested) -> usize {
 ///
 /// The whole message of a wrong answer lists up to 17 operations. The account has the main ones, with their servers.
 pub(crate) fn message_above_account(failure: &Failure) -> String {
-    let Some(breach) = &failure.breach else { return message(failure) };
-    let mut what = match &breach.kind {
-        BreachKind::WrongAnswer { .. } => String::from("no order of the operations explains this answer"),
-        BreachKind::Anomaly { name } => name.clone(),
-        _ => return message(failure),
-    };
+    let (Some(breach), Some(mut what)) = (&failure.breach, failure.cause.clone()) else { return message(failure) };
 
     // The account has its own row for the caveat that a crash may have lost file names.
     let caveats = breach.caveats.iter().filter(|caveat| **caveat != Caveat::PosixNames);
@@ -98,14 +93,14 @@ pub(super) fn add_heading_in_search(
     add_command(screen, group.seed, printer);
 }
 
-/// Returns one paragraph with two lines for each group: its seeds and property, and the command that repeats it.
+/// Returns one paragraph with two lines for each group: its seeds and title, and the command that repeats it.
 pub(crate) fn short_list(groups: &[&FailureGroup], printer: &SearchPrinter<'_>) -> Screen {
     let mut screen = printer.screen();
     if !groups.is_empty() {
         screen.add("\n".into());
     }
     for group in groups {
-        add_failure(&mut screen, &group.first, &format!("{}: {}", failing_seeds(group), group.first.property));
+        add_failure(&mut screen, &group.first, &format!("{}: {}", failing_seeds(group), group.first.title()));
         add_command(&mut screen, group.seed, printer);
     }
     screen
@@ -204,8 +199,9 @@ pub(crate) fn print_trials(
 
     let mut screen = Screen::new(environment.width, Verbosity::Short);
     if !is_only_group && !rows.is_empty() {
-        screen
-            .add(format!("\n{BOLD}Trials of seed {}{BOLD:#} ({})\n", seed_account.seed, seed_account.account.property));
+        let SeedAccount { seed, account, .. } = seed_account;
+        let name = account.breach.cause().unwrap_or(&account.property);
+        screen.add(format!("\n{BOLD}Trials of seed {seed}{BOLD:#} ({name})\n"));
     }
     add_rows(&mut screen, rows);
     screen.print(out)

@@ -1,0 +1,234 @@
+//! Diagnoses an answer that shows an old state of its key.
+//!
+//! ```text
+//! put 1        the source: it has written the old state
+//! put 2        missed
+//! get -> 2     missed too, and the latest such operation
+//! get -> 1     the answer
+//! get -> 2     with this, the newer state *reappears*, so the read was only stale
+//! ```
+//!
+//! Instead, the old state can *persist*: a compare-and-set succeeds on it, or a further answer has it. Among several
+//! servers, that answer must come from another one, since a single server may just lag.
+//!
+//! The *deciders* of an answer are its server, and the leader if that server has replied right after the leader's
+//! packet. It may have passed the request on.
+
+use super::witnesses::{Change, Witness, Witnesses};
+use super::{Case, Diagnosis, Kind, Path, State, found_state, resulting_state};
+use crate::history::{Call, Operation};
+use raftbox_event::NodeId;
+use std::ops::Range;
+
+pub(super) struct OldValue<'a> {
+    case: &'a Case<'a>,
+    answer: &'a Operation,
+    state: State<'a>,
+    source: Option<&'a Operation>,
+    /// The operations that have shown a newer state before the answer. There is at least one.
+    missed: Vec<&'a Operation>,
+    latest_missed: &'a Operation,
+    /// From the request of the first missed write to the answer.
+    period: Range<u64>,
+}
+
+impl<'a> OldValue<'a> {
+    /// Returns `None` if no operation of the conflict shows a newer state.
+    pub(super) fn find(case: &'a Case<'a>, answer: &'a Operation, state: State<'a>) -> Option<Self> {
+        let shows_other_state = |op: &&Operation| resulting_state(op).is_some_and(|other| other != state);
+        let latest_missed =
+            case.conflict.iter().copied().filter(shows_other_state).max_by_key(|op| op.returned_at())?;
+
+        // Each other state after the last proof of the old one is newer.
+        let on_key = case.on_key.iter().copied();
+        let proofs = on_key.clone().filter(|op| resulting_state(op) == Some(state)).map(Operation::returned_at);
+        let is_in_conflict = |op: &Operation| op.asked == latest_missed.asked;
+        let proven_at = match proofs.filter(|time| *time < latest_missed.asked).max() {
+            Some(time) => time,
+            None if state.is_none() => 0,
+            None => latest_missed.asked,
+        };
+        let is_missed = |op: &&Operation| op.asked > proven_at && op.returned_at() < answer.asked || is_in_conflict(op);
+        let missed = Vec::from_iter(on_key.filter(shows_other_state).filter(is_missed));
+
+        let first_missed = *missed.first()?;
+        let first_write = case.write_of(resulting_state(first_missed)?, first_missed).unwrap_or(first_missed);
+        let period = first_write.asked.min(first_missed.asked)..answer.returned_at();
+        Some(Self { case, answer, state, source: case.write_of(state, answer), missed, latest_missed, period })
+    }
+
+    pub(super) fn diagnose(&self, witnesses: Option<&Witnesses>) -> Diagnosis {
+        let (kind, path) = match witnesses.and_then(|all| Some((all, all.of(self.answer)?))) {
+            Some((witnesses, witness)) => self.cause_by_witnesses(witnesses, witness),
+            None => (self.kind_by_history(), None),
+        };
+
+        let missed_write = resulting_state(self.latest_missed)
+            .filter(Option::is_some)
+            .and_then(|state| self.case.write_of(state, self.latest_missed));
+        let deciding_write = match kind {
+            Kind::AppliedTwice => self.source,
+            _ => missed_write.or(self.source),
+        };
+        Diagnosis { path, ..Diagnosis::without_path(kind, deciding_write) }
+    }
+
+    fn kind_by_history(&self) -> Kind {
+        let is_gone = !self.reappears(&|_| true);
+        if self.source_spans_newer_write() {
+            Kind::AppliedTwice
+        } else if is_gone && (self.has_missed_delete() || self.is_found_again(&|_| true)) {
+            self.loss()
+        } else {
+            self.weakest_kind()
+        }
+    }
+
+    fn cause_by_witnesses(&self, witnesses: &Witnesses, witness: Witness) -> (Kind, Option<Path>) {
+        let is_at_server = |op: &Operation| witnesses.server_of(op) == Some(witness.server);
+        let is_alone = witness.heard_peer_at.is_none();
+        let is_gone = !self.reappears(&|_| true);
+        let is_gone_at_server = !self.reappears(&is_at_server);
+        let persists = self.is_found_again(&|op| is_alone || !is_at_server(op) || op.call != Call::Get);
+        let is_final_read = witnesses.final_reads_after.is_some_and(|time| self.answer.asked > time);
+
+        let leader = witness.prompted_by.filter(|peer| self.leadership(witnesses, *peer).is_some());
+        let deciders = Vec::from_iter([witness.server].into_iter().chain(leader));
+        let leadership = deciders.iter().find_map(|server| self.leadership(witnesses, *server));
+
+        if is_gone && self.was_unconfirmed(witnesses) {
+            return (self.loss(), Some(Path::Unconfirmed));
+        }
+        let mut earlier_elections = witnesses.elections().filter(|(time, _)| *time < self.period.end);
+        if leadership.is_some_and(|(_, term)| earlier_elections.any(|(_, other)| other > term)) {
+            return (self.weakest_kind(), Some(Path::DeposedLeader));
+        }
+
+        // A follower that answers by itself can lag for any reason, so its past explains nothing.
+        let must_be_current = is_alone || is_final_read || leadership.is_some() || witness.prompted_by.is_some();
+        if (must_be_current || persists)
+            && let Some(path) = self.state_reset(witnesses, &deciders)
+        {
+            let kind = if is_gone_at_server { self.loss() } else { self.weakest_kind() };
+            return (kind, Some(path));
+        }
+
+        let went_back = self.missed.iter().any(|op| op.call == Call::Get && is_at_server(op));
+        let is_new_leader = leadership.is_some_and(|(elected_at, _)| elected_at >= self.period.start);
+        if must_be_current && self.source_spans_newer_write() {
+            return (Kind::AppliedTwice, None);
+        }
+        if is_gone && persists && !is_new_leader {
+            if self.state.is_none() && self.has_rejected_delete() {
+                return (Kind::RejectedWrite, None);
+            }
+            if self.state.is_some() && self.missed.iter().any(|op| op.call == Call::Get) && !self.has_missed_delete() {
+                return (Kind::AppliedTwice, None);
+            }
+        }
+        if !is_gone && is_gone_at_server && (is_final_read || self.stays_until_end(witnesses, &is_at_server)) {
+            return (Kind::NeverCatchesUp, None);
+        }
+
+        let knew_delete = self.has_missed_delete() && self.missed.iter().any(|op| is_at_server(op));
+        let is_lost = is_gone && (persists || is_final_read) || is_gone_at_server && knew_delete;
+        let kind = if is_lost { self.loss() } else { self.weakest_kind() };
+        let path = match (is_new_leader, went_back) {
+            (true, _) => Path::NewLeader,
+            (false, true) if !is_lost => Path::WentBack,
+            _ => Path::Running,
+        };
+        (kind, Some(path))
+    }
+
+    fn has_missed_delete(&self) -> bool {
+        resulting_state(self.latest_missed) == Some(None)
+    }
+
+    /// Returns the kind if the newer state is gone.
+    fn loss(&self) -> Kind {
+        if self.has_missed_delete() { Kind::DeletedValueReturns } else { Kind::LostWrite }
+    }
+
+    fn weakest_kind(&self) -> Kind {
+        if self.answer.call == Call::Get { Kind::StaleRead } else { Kind::WrongComparison }
+    }
+
+    /// Returns the operations that have ended after the answer. Behind a further delete, an absent key shows nothing.
+    fn later_findings(&self) -> impl Iterator<Item = (&'a Operation, State<'a>)> + Clone {
+        let on_key = self.case.on_key.iter().copied();
+        let answered_at = self.answer.returned_at();
+        let next_delete = on_key.clone().find(|op| op.call == Call::Delete && op.asked > self.latest_missed.asked);
+        let deleted_at = next_delete.map_or(u64::MAX, |delete| delete.asked);
+
+        let findings = on_key.filter_map(|op| Some((op, found_state(op)?)));
+        findings.filter(move |(op, state)| {
+            op.returned_at() > answered_at && (state.is_some() || op.returned_at() < deleted_at)
+        })
+    }
+
+    /// Whether a request after the answer, among those that `counts` accepts, has found a missed state.
+    fn reappears(&self, counts: &dyn Fn(&Operation) -> bool) -> bool {
+        let is_missed = |state| self.missed.iter().any(|op| resulting_state(op) == Some(state));
+        self.later_findings().any(|(op, state)| op.asked > self.answer.asked && counts(op) && is_missed(state))
+    }
+
+    /// Whether a later operation, among those that `counts` accepts, has found the old state too.
+    fn is_found_again(&self, counts: &dyn Fn(&Operation) -> bool) -> bool {
+        self.later_findings().any(|(op, state)| state == self.state && counts(op))
+    }
+
+    /// Whether the server of the answer returns the old state until after the faults, and never another one.
+    fn stays_until_end(&self, witnesses: &Witnesses, is_at_server: &dyn Fn(&Operation) -> bool) -> bool {
+        let mut reads = self.later_findings().filter(|(op, _)| op.call == Call::Get && is_at_server(op));
+        reads.clone().all(|(_, state)| state == self.state) && reads.any(|(op, _)| op.asked > witnesses.faults_end)
+    }
+
+    /// Whether the old value was read before a newer write began, and its own write lasted beyond that one.
+    fn source_spans_newer_write(&self) -> bool {
+        let Some(source) = self.source.filter(|_| self.state.is_some()) else { return false };
+        let was_found = |op: &&Operation| found_state(op) == Some(self.state) && op.asked <= self.period.start;
+        source.returned_at() > self.latest_missed.returned_at() && self.case.on_key.iter().any(was_found)
+    }
+
+    fn has_rejected_delete(&self) -> bool {
+        let period = self.latest_missed.asked..self.period.end;
+        self.case.failed_on_key.iter().any(|op| op.call == Call::Delete && period.contains(&op.asked))
+    }
+
+    /// Returns the election and the term of a server that has led at the request of the answer, or at its reply.
+    fn leadership(&self, witnesses: &Witnesses, server: NodeId) -> Option<(u64, u64)> {
+        witnesses.leadership(server, self.period.end).or_else(|| witnesses.leadership(server, self.answer.asked))
+    }
+
+    /// Whether a server has promised the latest missed state on its own, and has then restarted or been replaced.
+    fn was_unconfirmed(&self, witnesses: &Witnesses) -> bool {
+        let state = resulting_state(self.latest_missed);
+        let Some(promise) = self.missed.iter().find(|op| resulting_state(op) == state) else { return false };
+        let Some(write) = self.case.write_of(state.flatten(), promise) else { return false };
+        let Some(Witness { server, heard_peer_at: Some(heard_at), .. }) = witnesses.of(promise) else { return false };
+
+        // Without a log of the elections, a different server is the only sign of a new leader.
+        let since_write = write.asked..self.period.end;
+        let has_other_leader = match witnesses.elections().next() {
+            Some(_) => witnesses.elections().any(|(time, _)| since_write.contains(&time)),
+            None => witnesses.server_of(self.answer) != Some(server),
+        };
+        heard_at < write.asked && has_other_leader
+    }
+
+    /// Returns the way in which one of these servers has replaced its state since the first missed write.
+    fn state_reset(&self, witnesses: &Witnesses, servers: &[NodeId]) -> Option<Path> {
+        servers.iter().find_map(|&server| {
+            let restarts_after =
+                |time: u64| witnesses.first(server, Change::Starts, &(time..self.period.end)).is_some();
+            let own_snapshot = witnesses.first(server, Change::TakesSnapshot, &self.period);
+            if witnesses.first(server, Change::InstallsSnapshot, &self.period).is_some()
+                || own_snapshot.is_some_and(restarts_after)
+            {
+                return Some(Path::Snapshot);
+            }
+            restarts_after(self.period.start).then_some(Path::Restart)
+        })
+    }
+}

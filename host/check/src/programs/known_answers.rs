@@ -1,0 +1,55 @@
+//! Lets the check of a history go on after a wrong answer that the cluster file accepts as a known failure.
+//!
+//! Otherwise a frequent bug would hide all others. The next answers on that key can follow from the same bug, so they
+//! are set aside too, until a new value has replaced the wrong state:
+//!
+//! ```text
+//! get -> 1       the known wrong answer, which is removed
+//! cas 1 to 5     counts as a put of 5 without an answer
+//! put 6          the check goes on after this
+//! get -> 1       removed too, because it shows the same wrong state
+//! get -> 5       another wrong answer
+//! ```
+
+use crate::Breach;
+use crate::history::diagnosis::found_state;
+use crate::history::{Call, Operation};
+use std::fmt;
+use std::sync::Arc;
+
+/// The most known wrong answers of a run. Each costs a further check of the history.
+pub(super) const SKIPPED_MAX: usize = 100;
+
+/// Decides whether the cluster file accepts a violation.
+#[derive(Clone)]
+pub(super) struct KnownFailures(pub(super) Arc<dyn Fn(&Breach) -> bool + Send + Sync>);
+
+impl fmt::Debug for KnownFailures {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("KnownFailures")
+    }
+}
+
+/// Sets aside the wrong answer of the operation at an index, with its possible consequences.
+pub(super) fn skip(operations: &mut Vec<Operation>, culprit: usize) {
+    let culprit = operations[culprit].clone();
+    let wrong_state = found_state(&culprit);
+    let is_on_key = |op: &Operation| op.key == culprit.key && op.returned_at() >= culprit.returned_at();
+
+    let overwrites = operations.iter().filter(|op| is_on_key(op) && matches!(op.call, Call::Put(_) | Call::Delete));
+    let later_overwrites = overwrites.filter(|op| op.asked > culprit.returned_at());
+    let repaired_at = later_overwrites.map(Operation::returned_at).min().unwrap_or(u64::MAX);
+
+    for operation in operations.iter_mut().filter(|op| is_on_key(op)) {
+        let shows_wrong_state = wrong_state.is_some() && found_state(operation) == wrong_state;
+        if operation.asked > repaired_at && !shows_wrong_state {
+            continue;
+        }
+        match &operation.call {
+            Call::Put(_) | Call::Delete => continue,
+            Call::CompareAndSet(_, new) => operation.call = Call::Put(new.clone()),
+            _ => {}
+        }
+        operation.answered = None;
+    }
+}
