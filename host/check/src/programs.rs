@@ -29,7 +29,6 @@
 //! | `followers` | the entries that each follower has, by a tap |
 //! | `own_assertions` | the programs' own assertions |
 //! | `history` | the printed history |
-//! | `origins`, `retries`, `known_answers` | the servers behind its answers, the writes that an adapter has sent twice, and the answers that the file accepts |
 //! | `client_checks` | the checks that the built-in client makes by itself |
 //! | `disks` | the disk faults that excuse a failure, or add a caveat to it |
 //! | `resources` | the census of each server, by the user's limits |
@@ -51,7 +50,6 @@ mod followers;
 mod groups;
 mod history;
 mod interim;
-mod known_answers;
 mod leaders;
 mod left_out;
 mod lines;
@@ -60,14 +58,12 @@ mod lookups;
 mod machine_limits;
 mod majority;
 mod members;
-mod origins;
 mod own_assertions;
 mod reached;
 mod recovery;
 mod remedies;
 mod replicas;
 mod resources;
-mod retries;
 mod rulings;
 mod settling;
 mod starts;
@@ -101,8 +97,7 @@ use disks::{Activity, Disks};
 use exits::{Exits, Run};
 use fault_periods::FaultPeriods;
 use groups::Groups;
-use history::{PrintedHistory, entry_type};
-use known_answers::KnownFailures;
+use history::{KnownFailures, PrintedHistory, entry_type};
 use leaders::Leaders;
 use lines::{LongLines, quote, resembles_entry};
 use machine_limits::MachineLimits;

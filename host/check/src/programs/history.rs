@@ -7,20 +7,26 @@
 //! The built-in client must guess what a 4xx status means, unless the cluster file lists it. A violation counts only if
 //! it remains without those guesses. Otherwise the run has no result, and the user is asked to list the status.
 //!
-//! Likewise, a violation must remain if each attempt of a write that an adapter has sent twice can take effect.
-//!
 //! The parser and the checker know an entry only by its line number in that text, from 1. This file translates line
 //! numbers back to the events of the run, and to their times.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `origins` | the server behind each answer |
+//! | `retries` | the writes that an adapter has sent twice |
+//! | `known_answers` | goes on after a wrong answer that the cluster file accepts |
+
+mod known_answers;
+mod origins;
+mod retries;
+
+pub(super) use known_answers::KnownFailures;
 
 use super::disks::Disks;
-use super::known_answers::{self, KnownFailures, SKIPPED_MAX};
-use super::origins::Origins;
-use super::retries;
 use super::{Clients, HISTORY, ISOLATION};
 use crate::facts::RaftFacts;
-use crate::history::diagnosis::witnesses::{Change, Witnesses};
+use crate::history::diagnosis::witnesses::Witnesses;
 use crate::history::diagnosis::{Case, Diagnosis};
-use crate::history::edn::PrintedRequest;
 use crate::history::entry::{EntryType, Mismatch, Trust};
 use crate::history::judgement::{InconclusiveReason, Judgement};
 use crate::history::linearizability::{Counterexample, Options, Verdict};
@@ -29,11 +35,12 @@ use crate::history::transactions::{Explanation, Isolation};
 use crate::history::{Answer, Call, History, Operation, edn, shown, stale};
 use crate::linearizability::{count_answers, wrong_answer_breach};
 use crate::{Breach, BreachKind, Contradiction, LINEARIZABILITY, Missing, Ruling, Status};
+use origins::Origins;
 use raftbox_event::units::seconds;
 use raftbox_event::{Effect, Event, EventNumber, Micros, is_client, printable};
 use raftbox_observe::log_line::LogLine;
 use raftbox_observe::streams::Streams;
-use raftbox_observe::{EventRef, Observed, facts};
+use raftbox_observe::{EventRef, Observed};
 use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::cmp::Ordering;
@@ -104,9 +111,6 @@ pub(super) struct Run<'a> {
     /// It matters only if reads may be stale. One current server then suffices for the final reads.
     pub(super) some_may_lag: bool,
 }
-
-/// The process of the first further attempt of a write. No client has such a number.
-const FIRST_RETRY_PROCESS: u64 = 1 << 40;
 
 /// The entries of all programs, in the order in which they were printed.
 #[derive(Clone, Debug, Default)]
@@ -179,58 +183,6 @@ impl PrintedHistory {
         }
     }
 
-    /// Returns the result that replaces a violation, if the hidden attempts of writes can explain that one.
-    fn judge_with_retries(&self, breach: &Breach, run: &Run<'_>) -> Option<JudgedHistory> {
-        let requests = edn::printed_requests(&self.text());
-        let event_of = |line| self.event_of_line_or_last(line).number();
-        let events_of =
-            |request: &PrintedRequest| event_of(request.line)..request.result_line.map_or(EventNumber::MAX, event_of);
-        let repeated = retries::find(&requests, &self.adapter_streams, &events_of);
-        if repeated.is_empty() {
-            return None;
-        }
-
-        let judge = |count: usize| self.with_further_attempts(&repeated[..count]).judge_as_printed(run);
-        let has_breach = |judged: &JudgedHistory| judged.ruling.breach().is_some_and(|one| one.event == breach.event);
-        let mut judged = judge(repeated.len()).filter(|judged| !has_breach(judged))?;
-        judged.operations.retain(|operation| operation.process < FIRST_RETRY_PROCESS);
-        if judged.ruling.is_violated() {
-            return Some(judged);
-        }
-
-        // Name the first write with whose attempts the violation is gone.
-        let counts = Vec::from_iter(1..repeated.len());
-        let (write, sends) =
-            repeated[counts.partition_point(|count| judge(*count).is_some_and(|one| has_breach(&one)))];
-        judged.ruling.status = Status::Unknown(format!(
-            "the history is wrong only if the write of {} at {} was sent once, but the adapter sent it {}. Switch off \
-             the retries of your SDK",
-            write.numbers.last()?,
-            seconds(self.event_of_line_or_last(write.line).at),
-            if sends == 2 { "twice".into() } else { format!("{sends} times") },
-        ));
-        Some(judged)
-    }
-
-    /// Returns this history with a request without a result for each further attempt of these writes.
-    fn with_further_attempts(&self, repeated: &[(&PrintedRequest, usize)]) -> Self {
-        let mut history = Self { adapter_streams: Streams::default(), ..self.clone() };
-        let mut process = FIRST_RETRY_PROCESS;
-        for (write, sends) in repeated.iter().rev() {
-            let index = usize::try_from(write.line).expect("it counts lines in memory");
-            let request = &self.entries[index - 1];
-            // The built-in client prints the process first.
-            let (_, other_fields) = request.line.split_once(',').unwrap_or_default();
-            for _ in 1..*sends {
-                process += 1;
-                let line = format!("{{\"process\": {process},{other_fields}");
-                history.entries.insert(index, PrintedEntry { moment: request.moment, line });
-                history.origins.witnesses.insert_entry(index);
-            }
-        }
-        history
-    }
-
     fn judge_as_printed(&self, run: &Run<'_>) -> Option<JudgedHistory> {
         if let Some(reason) = &self.inconclusive_reason {
             let property = if self.isolation.has_real_time() { LINEARIZABILITY } else { ISOLATION };
@@ -287,28 +239,10 @@ impl PrintedHistory {
         // Only a wrong answer needs the witnesses.
         let witnesses = LazyCell::new(|| self.witnesses(run));
         let judge = |recorded: &edn::Recorded| self.judge_recorded(recorded, unfiltered.as_deref(), &witnesses, run);
-        let mut judged = judge(&recorded);
-
-        let mut known_rulings: Vec<Ruling> = Vec::new();
-        let has_only_registers = recorded.transactions.is_none() && !recorded.has_collections();
-        for _ in 0..SKIPPED_MAX {
-            let (Some(culprit), Some(breach)) = (judged.culprit_index, judged.ruling.breach()) else { break };
-            if !has_only_registers || !self.known_failures.as_ref().is_some_and(|is_known| is_known.0(breach)) {
-                break;
-            }
-            if !known_rulings.iter().filter_map(Ruling::breach).any(|other| other.cause() == breach.cause()) {
-                known_rulings.push(judged.ruling.clone());
-            }
-
-            known_answers::skip(&mut recorded.history.operations, culprit);
-            let rest = judge(&recorded);
-            if !rest.ruling.is_violated() {
-                break;
-            }
-            judged = rest;
-        }
-        known_rulings.retain(|ruling| *ruling != judged.ruling);
-        Some(JudgedHistory { known_rulings, ..judged })
+        Some(match &self.known_failures {
+            Some(known_failures) => known_failures.judge_past_known(recorded, &judge),
+            None => judge(&recorded),
+        })
     }
 
     /// Judges a parsed history. `unfiltered` has its operations from before stale reads were removed.
@@ -360,27 +294,6 @@ impl PrintedHistory {
             Verdict::Linearizable => status_without_violation(inconclusive_reason),
         };
         judged
-    }
-
-    /// Returns the servers behind the answers, with the snapshots that their facts report.
-    fn witnesses(&self, run: &Run<'_>) -> Witnesses {
-        let entries_before = |at: Micros| self.entries.partition_point(|entry| entry.moment.at < at) as u64;
-        let mismatches = edn::printed_requests(&self.text()).into_iter().filter(|request| request.is_mismatch);
-        let mut witnesses = Witnesses {
-            mismatches: mismatches.map(|request| request.line).collect(),
-            faults_end: entries_before(run.clients.faults_end),
-            final_reads_after: self.final_reads_after.map(entries_before),
-            ..self.origins.witnesses.clone()
-        };
-        for (moment, server, fact) in run.facts.all() {
-            let change = match fact.change {
-                facts::Change::Snapshot { .. } => Change::TakesSnapshot,
-                facts::Change::Install { .. } => Change::InstallsSnapshot,
-                _ => continue,
-            };
-            witnesses.changes.push((entries_before(moment.at), server, change));
-        }
-        witnesses
     }
 
     /// Adds an anomaly to `judged`, and returns its violation, at the event that printed the last answer that it needs.

@@ -21,6 +21,7 @@ pub(crate) struct Witness {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Change {
     Starts,
+    /// A snapshot from which the server later starts has the state of this time.
     TakesSnapshot,
     InstallsSnapshot,
     Leads { term: u64 },

@@ -3,11 +3,15 @@
 //! Only the diagnosis of a wrong answer reads these *witnesses*. No verdict depends on them. An answer comes from the
 //! server whose packet has begun the turn in which the client prints it.
 
+use super::{PrintedHistory, Run};
 use crate::history::diagnosis::witnesses::{Change, Witness, Witnesses};
+use crate::history::edn;
 use raftbox_abi::note::Role;
 use raftbox_event::datagram::wire::HEADER;
-use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, NodeId, SERVERS_MAX, is_server, node_index};
+use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, Micros, NodeId, SERVERS_MAX, is_server, node_index};
+use raftbox_observe::facts;
 use raftbox_observe::logs::Reported;
+use std::collections::BTreeMap;
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Server {
@@ -20,7 +24,7 @@ struct Server {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Origins {
+pub(crate) struct Origins {
     servers: [Server; SERVERS_MAX as usize],
     /// The origin of an answer in the current turn.
     current: Option<Witness>,
@@ -67,7 +71,7 @@ impl Origins {
             Some(Witness { server: node, prompted_by: server.last_sender, heard_peer_at: server.heard_peer_at });
     }
 
-    pub(super) fn record_role(&mut self, report: &Reported) {
+    pub(crate) fn record_role(&mut self, report: &Reported) {
         let is_leader = report.server.role == Some(Role::Leader);
         self.record_lead(report.node, is_leader.then_some(report.server.term));
     }
@@ -83,5 +87,35 @@ impl Origins {
     /// Records the origin of the next entry of the history.
     pub(super) fn add_entry(&mut self) {
         self.witnesses.by_entry.push(self.current);
+    }
+}
+
+impl PrintedHistory {
+    /// Returns the servers behind the answers, with the snapshots that their facts report.
+    pub(super) fn witnesses(&self, run: &Run<'_>) -> Witnesses {
+        let entries_before = |at: Micros| self.entries.partition_point(|entry| entry.moment.at < at) as u64;
+        let mismatches = edn::printed_requests(&self.text()).into_iter().filter(|request| request.is_mismatch);
+        let mut witnesses = Witnesses {
+            mismatches: mismatches.map(|request| request.line).collect(),
+            faults_end: entries_before(run.clients.faults_end),
+            final_reads_after: self.final_reads_after.map(entries_before),
+            ..self.origins.witnesses.clone()
+        };
+
+        // A tap need not see a server take a snapshot. But a start names its index, and a commit gives that a time.
+        let mut commit_times = BTreeMap::new();
+        for (moment, server, fact) in run.facts.all() {
+            let now = entries_before(moment.at);
+            match fact.change {
+                facts::Change::Commit { index } => drop(commit_times.entry((fact.group, index)).or_insert(now)),
+                facts::Change::Install { .. } => witnesses.changes.push((now, server, Change::InstallsSnapshot)),
+                facts::Change::Start(start) if start.snapshot > 0 => {
+                    let mut commits = commit_times.range((fact.group, start.snapshot)..=(fact.group, u64::MAX));
+                    witnesses.changes.extend(commits.next().map(|(_, time)| (*time, server, Change::TakesSnapshot)));
+                }
+                _ => {}
+            }
+        }
+        witnesses
     }
 }

@@ -1,7 +1,8 @@
 //! Finds the writes that an *adapter*, the user's functions in the built-in client, has sent more than once.
 //!
 //! An SDK can repeat a request after a broken connection, and report only the result of the last attempt. An earlier
-//! attempt may still take effect, which is no fault of the servers.
+//! attempt may still take effect, which is no fault of the servers. So a violation must remain if each further attempt
+//! counts as a write without a result. Otherwise the run has no result.
 //!
 //! Each value is a new number, but a small number also occurs by chance, as in `HTTP/1.1`. So the search takes a number
 //! with the bytes around it as a *mark*. The mark counts only if the client's machine sends it at no time at which no
@@ -16,9 +17,12 @@
 //!
 //! Encrypted or encoded values have no marks, so their retries stay hidden.
 
-use crate::history::edn::PrintedRequest;
+use super::{JudgedHistory, PrintedEntry, PrintedHistory, Run};
+use crate::history::edn::{self, PrintedRequest};
+use crate::{Breach, Status};
 use memchr::memmem;
 use raftbox_event::EventNumber;
+use raftbox_event::units::seconds;
 use raftbox_observe::streams::{Stream, Streams};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -26,10 +30,67 @@ use std::ops::Range;
 /// The number of bytes before a value that belong to its mark. In gRPC, the ID of the stream lies further back.
 const CONTEXT_BYTES: usize = 8;
 
+/// The process of the first further attempt of a write. No client has such a number.
+const FIRST_RETRY_PROCESS: u64 = 1 << 40;
+
+impl PrintedHistory {
+    /// Returns the result that replaces a violation, if the hidden attempts of writes can explain that one.
+    pub(super) fn judge_with_retries(&self, breach: &Breach, run: &Run<'_>) -> Option<JudgedHistory> {
+        let requests = edn::printed_requests(&self.text());
+        let event_of = |line| self.event_of_line_or_last(line).number();
+        let events_of =
+            |request: &PrintedRequest| event_of(request.line)..request.result_line.map_or(EventNumber::MAX, event_of);
+        let repeated = find_repeated(&requests, &self.adapter_streams, &events_of);
+        if repeated.is_empty() {
+            return None;
+        }
+
+        let judge = |count: usize| self.with_further_attempts(&repeated[..count]).judge_as_printed(run);
+        let has_breach = |judged: &JudgedHistory| judged.ruling.breach().is_some_and(|one| one.event == breach.event);
+        let mut judged = judge(repeated.len()).filter(|judged| !has_breach(judged))?;
+        judged.operations.retain(|operation| operation.process < FIRST_RETRY_PROCESS);
+        if judged.ruling.is_violated() {
+            return Some(judged);
+        }
+
+        // Name the first write with whose attempts the violation is gone.
+        let counts = Vec::from_iter(1..repeated.len());
+        let (write, sends) =
+            repeated[counts.partition_point(|count| judge(*count).is_some_and(|one| has_breach(&one)))];
+        judged.ruling.status = Status::Unknown(format!(
+            "the history is wrong only if the write of {} at {} was sent once, but the adapter sent it {}. Switch off \
+             the retries of your SDK",
+            write.numbers.last()?,
+            seconds(self.event_of_line_or_last(write.line).at),
+            if sends == 2 { "twice".into() } else { format!("{sends} times") },
+        ));
+        Some(judged)
+    }
+
+    /// Returns this history with a request without a result for each further attempt of these writes.
+    fn with_further_attempts(&self, repeated: &[(&PrintedRequest, usize)]) -> Self {
+        let mut history = Self { adapter_streams: Streams::default(), ..self.clone() };
+        let mut process = FIRST_RETRY_PROCESS;
+        for (write, sends) in repeated.iter().rev() {
+            let index = usize::try_from(write.line).expect("it counts lines in memory");
+            let request = &self.entries[index - 1];
+            // The built-in client prints the process first.
+            let (_, other_fields) = request.line.split_once(',').unwrap_or_default();
+            for _ in 1..*sends {
+                process += 1;
+                let line = format!("{{\"process\": {process},{other_fields}");
+                history.entries.insert(index, PrintedEntry { moment: request.moment, line });
+                history.origins.witnesses.insert_entry(index);
+            }
+        }
+        history
+    }
+}
+
 /// Returns the writes that were sent more than once, each with that number, in the order of their requests.
 ///
 /// `events_of` returns the events from a request to its result.
-pub(super) fn find<'a>(
+fn find_repeated<'a>(
     requests: &'a [PrintedRequest],
     streams: &Streams,
     events_of: &dyn Fn(&PrintedRequest) -> Range<EventNumber>,

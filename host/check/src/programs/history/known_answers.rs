@@ -11,18 +11,20 @@
 //! get -> 5       another wrong answer
 //! ```
 
-use crate::Breach;
+use super::JudgedHistory;
 use crate::history::diagnosis::found_state;
+use crate::history::edn::Recorded;
 use crate::history::{Call, Operation};
+use crate::{Breach, Ruling};
 use std::fmt;
 use std::sync::Arc;
 
 /// The most known wrong answers of a run. Each costs a further check of the history.
-pub(super) const SKIPPED_MAX: usize = 100;
+const SKIPPED_MAX: usize = 100;
 
 /// Decides whether the cluster file accepts a violation.
 #[derive(Clone)]
-pub(super) struct KnownFailures(pub(super) Arc<dyn Fn(&Breach) -> bool + Send + Sync>);
+pub(crate) struct KnownFailures(pub(crate) Arc<dyn Fn(&Breach) -> bool + Send + Sync>);
 
 impl fmt::Debug for KnownFailures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -30,8 +32,41 @@ impl fmt::Debug for KnownFailures {
     }
 }
 
+impl KnownFailures {
+    /// Returns the first violation that is not known, after one known violation for each cause. If there is no other
+    /// one, the last known one is the ruling.
+    pub(super) fn judge_past_known(
+        &self,
+        mut recorded: Recorded,
+        judge: &dyn Fn(&Recorded) -> JudgedHistory,
+    ) -> JudgedHistory {
+        let mut judged = judge(&recorded);
+        if recorded.transactions.is_some() || recorded.has_collections() {
+            return judged;
+        }
+
+        let mut known_rulings: Vec<Ruling> = Vec::new();
+        for _ in 0..SKIPPED_MAX {
+            let known_breach = judged.ruling.breach().filter(|breach| self.0(breach));
+            let (Some(culprit), Some(breach)) = (judged.culprit_index, known_breach) else { break };
+            if !known_rulings.iter().filter_map(Ruling::breach).any(|other| other.cause() == breach.cause()) {
+                known_rulings.push(judged.ruling.clone());
+            }
+
+            skip(&mut recorded.history.operations, culprit);
+            let rest = judge(&recorded);
+            if !rest.ruling.is_violated() {
+                break;
+            }
+            judged = rest;
+        }
+        known_rulings.retain(|ruling| *ruling != judged.ruling);
+        JudgedHistory { known_rulings, ..judged }
+    }
+}
+
 /// Sets aside the wrong answer of the operation at an index, with its possible consequences.
-pub(super) fn skip(operations: &mut Vec<Operation>, culprit: usize) {
+fn skip(operations: &mut Vec<Operation>, culprit: usize) {
     let culprit = operations[culprit].clone();
     let wrong_state = found_state(&culprit);
     let is_on_key = |op: &Operation| op.key == culprit.key && op.returned_at() >= culprit.returned_at();
