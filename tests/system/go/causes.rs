@@ -12,7 +12,7 @@ use tempfile::TempDir;
 const HTTP: &str = "protocol = 'http'\nread = 'GET /get/{key}'\nwrite = 'PUT /put/{key}/{value}'\n";
 const DELETE: &str = "delete = 'DELETE /delete/{key}'\n";
 const CRASH: &str = "[disk]\nsurvive = '0'\n\
-    [[step]]\nat = '1s'\ndo = 'crash'\nnode = 'S1'\n[[step]]\nat = '1200ms'\ndo = 'restart'\nnode = 'S1'\n";
+    [[step]]\nat = '8s'\ndo = 'crash'\nnode = 'S1'\n[[step]]\nat = '8200ms'\ndo = 'restart'\nnode = 'S1'\n";
 
 /// Returns a folder with `c.toml`. `rest` goes into `[client]`, and can add tables.
 fn cluster(flaws: &str, rest: &str) -> TempDir {
@@ -20,7 +20,7 @@ fn cluster(flaws: &str, rest: &str) -> TempDir {
     let args = Vec::from_iter(["{node}"].into_iter().chain(flaws.split_whitespace()));
     let package = in_checkout("tests/programs/causes");
     let text = format!(
-        "nodes = 2\nfor = '2s'\nsettle = '2s'\nprogram = {{ go = {package:?}, args = {args:?} }}\n\
+        "nodes = 2\nfor = '12s'\nsettle = '2s'\nprogram = {{ go = {package:?}, args = {args:?} }}\n\
          [client]\nport = 80\nservers = ['S1']\nworkers = 1\nrejected = ['not leader']\n{rest}"
     );
     folder_with(&[("c.toml", &text)])
@@ -53,7 +53,7 @@ fn the_account_follows_a_lost_value_only_where_its_bytes_show() {
     let plain = account("forgets");
     let network = plain["value"]["network"].as_str().unwrap();
     assert!(network.ends_with("reached S1 once from the client, and S2 once from another server"), "{plain}");
-    let disks = "S1 had it in /tmp/log, and lacked it at the restart at 1.200 s; S2 still had it in /tmp/log";
+    let disks = "S1 had it in /tmp/log, and lacked it at the restart at 8.200 s; S2 still had it in /tmp/log";
     assert!(plain["value"]["disks"] == disks && plain["hint"].is_null(), "{plain}");
 
     let hidden = &account("forgets scrambles")["value"];

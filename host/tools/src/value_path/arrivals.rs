@@ -14,13 +14,13 @@ pub(super) struct Arrivals {
 }
 
 impl Arrivals {
-    /// Reads the events up to `end`.
+    /// Reads the deliveries up to `end`. Later packets still help to recognise a value.
     pub(super) fn collect(events: Events<'_>, end: EventNumber) -> Self {
         let mut arrivals = Self::default();
         let mut new_delivery = None;
-        for (index, (at, event)) in (0..=end.get()).zip(events) {
+        for (index, (at, event)) in (0..).zip(events) {
             match event {
-                Event::Cause(Cause::Deliver { message, .. }) => {
+                Event::Cause(Cause::Deliver { message, .. }) if index <= end.get() => {
                     new_delivery = arrivals.delivered.insert(message).then_some(message);
                 }
                 Event::Cause(_) => new_delivery = None,

@@ -158,7 +158,7 @@ impl Copies {
             return Some(if search.has_control_in(&medium) {
                 "no server wrote it to a file".into()
             } else {
-                format!("raftbox cannot see it in the files: {}", search.obstacles())
+                "raftbox cannot see it in the files".into()
             });
         }
 

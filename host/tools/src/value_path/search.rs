@@ -13,6 +13,8 @@
 //! ","term":22,"value":"   only written values
 //! ```
 //!
+//! If a frame has a part that changes, such as an index, its last bytes can prove themselves instead.
+//!
 //! Bytes that occur before the write has begun cannot be the value. Such a form does not count anywhere.
 
 use base64::Engine as _;
@@ -27,6 +29,8 @@ use std::ops::Range;
 const LONG_BYTES: usize = 8;
 /// The most bytes of a frame.
 const FRAME_BYTES_MAX: usize = 32;
+/// The lengths of the ends of a frame that are tried.
+const FRAME_END_BYTES: [usize; 2] = [8, 2];
 /// The fewest different values that prove a frame.
 const PROVING_VALUES: usize = 3;
 /// The most earlier writes that are tried as a control.
@@ -126,13 +130,26 @@ impl<'a> Search<'a> {
         forms
     }
 
-    /// Whether only values of a key follow that key and a frame, and whether there are several.
     fn is_proven(&self, frame: &[u8], medium: &[&[u8]]) -> bool {
+        let mut ends =
+            FRAME_END_BYTES.iter().filter_map(|length| frame.split_at_checked(frame.len().checked_sub(*length)?));
+        self.leads_to_values(frame, 0, medium)
+            || ends.any(|(start, end)| {
+                memmem::find(frame, end) == Some(start.len())
+                    && self.leads_to_values(end, FRAME_BYTES_MAX - end.len(), medium)
+            })
+    }
+
+    /// Whether only values of a key follow that key and then a mark, and whether there are several. At most `gap` bytes
+    /// lie between the key and the mark.
+    fn leads_to_values(&self, mark: &[u8], gap: usize, medium: &[&[u8]]) -> bool {
         let mut values = BTreeSet::new();
         for (key, spellings) in &self.by_key {
-            let prefix = [key, frame].concat();
-            let finder = memmem::Finder::new(&prefix);
-            for rest in medium.iter().flat_map(|bytes| finder.find_iter(bytes).map(|at| &bytes[at + prefix.len()..])) {
+            let keys = medium.iter().flat_map(|bytes| memmem::find_iter(bytes, key).map(|at| &bytes[at + key.len()..]));
+            for after_key in keys {
+                let nearby = &after_key[..after_key.len().min(gap + mark.len())];
+                let Some(rest) = memmem::find(nearby, mark).map(|at| &after_key[at + mark.len()..]) else { continue };
+
                 // An empty value proves nothing, and neither does one that the end of the bytes may have cut.
                 let length = rest.iter().position(|byte| !byte.is_ascii_alphanumeric());
                 if length == Some(0) {
@@ -212,6 +229,7 @@ mod tests {
         let values = ["2", "4", "6"];
         assert_eq!(find(&values, "k1=2 k1=4 k1= k1=6;"), [17]);
         assert_eq!(find(&values, "k1=Mg== k1=NA== k1=Ng== "), [19]);
+        assert_eq!(find(&values, "k1#3 =(2 k1#5 =(4 k1#6 =(6 "), [25]);
         // In order: too few values; a number that nobody wrote; no key; a longer number.
         for medium in ["k1=4 k1=6 ", "k1#2 k1#4 k1#5 k1#6 ", "2 4 6 ", "k1=2 k1=4 k1=66 "] {
             assert_eq!(find(&values, medium), [0; 0], "{medium}");

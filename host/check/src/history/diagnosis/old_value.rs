@@ -86,7 +86,8 @@ impl<'a> OldValue<'a> {
 
     fn cause_by_witnesses(&self, witnesses: &Witnesses, witness: Witness) -> (Kind, Option<Path>) {
         let is_at_server = |op: &Operation| witnesses.server_of(op) == Some(witness.server);
-        let is_alone = witness.heard_peer_at.is_none();
+        let is_alone = witnesses.by_entry.iter().flatten().all(|other| other.server == witness.server);
+        let knew_newer_state = self.missed.iter().any(|op| is_at_server(op));
         let is_gone = !self.reappears(&|_| true);
         let is_gone_at_server = !self.reappears(&is_at_server);
         let persists = self.is_found_again(&|op| is_alone || !is_at_server(op) || op.call != Call::Get);
@@ -104,9 +105,9 @@ impl<'a> OldValue<'a> {
             return (self.weakest_kind(), Some(Path::DeposedLeader));
         }
 
-        // A follower that answers by itself can lag for any reason, so its past explains nothing.
+        // A follower that answers by itself can lag for any reason, so its past explains only a step back.
         let must_be_current = is_alone || is_final_read || leadership.is_some() || witness.prompted_by.is_some();
-        if (must_be_current || persists)
+        if (must_be_current || persists || knew_newer_state)
             && let Some(path) = self.state_reset(witnesses, &deciders)
         {
             let kind = if is_gone_at_server { self.loss() } else { self.weakest_kind() };
@@ -130,7 +131,7 @@ impl<'a> OldValue<'a> {
             return (Kind::NeverCatchesUp, None);
         }
 
-        let knew_delete = self.has_missed_delete() && self.missed.iter().any(|op| is_at_server(op));
+        let knew_delete = self.has_missed_delete() && knew_newer_state;
         let is_lost = is_gone && (persists || is_final_read) || is_gone_at_server && knew_delete;
         let kind = if is_lost { self.loss() } else { self.weakest_kind() };
         let path = match (is_new_leader, went_back) {

@@ -106,7 +106,7 @@ fn the_servers_give_the_path() {
     for (story, expected) in [
         ("lead1 w1@1 w2@1 r1@2 r1@2 w3@1 r3@2", "stale read at a running server"),
         ("lead1 w1@1 w2@1 start2 r1@2", "stale read at a running server"),
-        ("lead1 w1@1 w2@1 r2@1 r1@1 r2@1", "stale read at a server that had returned a newer value"),
+        ("lead1 w1@2<1 w2@1 r2@1 r1@1 r2@1", "stale read at a server that had returned a newer value"),
         ("lead1 w1@1 lead2 w2@2 r1@1", "stale read at a deposed leader"),
         ("lead1 w1@1 lead2 w2@2 r1@3<1", "stale read at a deposed leader"),
         ("lead1 w1@1 follow1 lead2 w2@2 r1@1", "stale read at a running server"),
@@ -115,6 +115,7 @@ fn the_servers_give_the_path() {
         ("lead1 w1@1 w2@1. lead2 start2 r1@2", "lost write, which no other server had confirmed"),
         ("lead1 w1@1 w2@1. r1@2", "stale read at a running server"),
         ("lead1 w1@1 take1 w2@1 start1 r1@1", "lost write after a restart"),
+        ("w1@2 w2@1 start1 r1@1", "lost write after a restart"),
         ("lead1 w1@1 w2@1 start1 r1@1 r2@1", "stale read after a restart"),
         ("lead1 w1@1 w2@1 take1 start1 r1@1", "lost write after a snapshot"),
         ("lead1 w1@1 d@1 install2 r1@2<1 r@1", "a deleted value returns after a snapshot"),

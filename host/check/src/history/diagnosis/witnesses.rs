@@ -24,7 +24,9 @@ pub(crate) enum Change {
     /// A snapshot from which the server later starts has the state of this time.
     TakesSnapshot,
     InstallsSnapshot,
-    Leads { term: u64 },
+    Leads {
+        term: u64,
+    },
     StopsLeading,
 }
 
