@@ -80,10 +80,7 @@ impl Envelope<'_> {
         if !self.has_placeholders() {
             return text.to_owned();
         }
-        let mut text = text.to_owned();
-        for (name, field) in self.captured {
-            text = placeholder::replace(&text, &format!("{{{name}}}"), field);
-        }
+        let text = fill_captured(text, self.captured);
         match self.ids {
             Some(ids) => placeholder::fill(&text, REQUEST_IDS, ids),
             None => placeholder::unescape(&text),
@@ -174,6 +171,15 @@ impl Dialect {
             None => place::whole_body(reply.body),
         }
     }
+}
+
+/// Replaces the placeholders of some captured fields.
+pub(crate) fn fill_captured(template: &str, captured: &Captured) -> String {
+    let mut text = template.to_owned();
+    for (name, field) in captured {
+        text = placeholder::replace(&text, &format!("{{{name}}}"), field);
+    }
+    text
 }
 
 fn parse_status(pattern: &str) -> Option<u16> {

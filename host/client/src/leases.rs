@@ -10,6 +10,7 @@
 use crate::operation::{Action, Operation, Reply};
 use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
 use crate::{Config, RunInfo};
+use raftbox_observe::setup_state::Captured;
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,6 +50,8 @@ pub(crate) struct Leases {
     last_owner: u64,
     /// A lock can have several, until the servers have told all but one that they have lost it.
     holders: Vec<Holder>,
+    /// The fields that each owner got with its lock.
+    tokens: BTreeMap<u64, Captured>,
     /// The locks that the client has acquired after the faults.
     reacquired: BTreeSet<u32>,
     tallies: BTreeMap<&'static str, Tally>,
@@ -64,6 +67,7 @@ impl Leases {
             now: Nanos::ZERO,
             last_owner: run_info.first_number(),
             holders: Vec::new(),
+            tokens: BTreeMap::new(),
             reacquired: BTreeSet::new(),
             tallies: BTreeMap::new(),
         }
@@ -175,6 +179,15 @@ impl Generator for Leases {
     /// early. The others stay to get a late answer.
     fn timeout(&mut self, _operation: Operation, is_healed: bool, usual: Nanos) -> Nanos {
         if is_healed || self.rng.below(4) == 0 { usual } else { usual.min(self.lease / 2) }
+    }
+
+    fn record_capture(&mut self, acquisition: Operation, _reply: &Reply, fields: Captured) {
+        let (_, owner) = acquisition.action.old_and_new();
+        self.tokens.insert(owner, fields);
+    }
+
+    fn captured(&self, owner: u64) -> Option<&Captured> {
+        self.tokens.get(&owner)
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {

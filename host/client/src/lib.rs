@@ -75,7 +75,6 @@ use etcd::Etcd;
 use leases::Leases;
 use orders::OpenOrder;
 use raftbox_observe::client_line::{ClientLine, REPLIES};
-use raftbox_observe::setup_state::Captured;
 use raftbox_programs::native::{
     Errno, Nanos, NativeBoot, NativeExecution, NativeProcess, NativeProgram, START, SyscallError, SyscallResult,
 };
@@ -186,8 +185,6 @@ struct Client<'a> {
     background: BackgroundRequests,
     /// Repeats requests of the setup after each restart of a server, if it has such.
     restarts: Option<Restarts>,
-    /// The fields of replies that belong to a value or to the owner of a lock, by its number.
-    captured: BTreeMap<u64, Captured>,
     /// The extra checks for the protocol of etcd.
     etcd: Option<Etcd>,
     /// Watches the user's adapter, if the client has one.
@@ -210,6 +207,8 @@ struct Client<'a> {
     unclear_reply: Option<String>,
     /// A message about a reply that lacks a field of `capture`.
     capture_error: Option<String>,
+    /// Whether any reply has had all those fields.
+    has_captured: bool,
     /// The reason of the last failure.
     last_error: String,
     /// The reason of the last failure at each server, since the faults have ended.
@@ -233,7 +232,6 @@ impl<'a> Client<'a> {
             workload: new_workload(&config, &run_info, seed),
             readers: Readers::new(seed, config.readable_keys()),
             restarts: None,
-            captured: BTreeMap::new(),
             background: BackgroundRequests::new(&config, &run_info, seed, process.now()),
             etcd: if checks_etcd { Some(Etcd::new(&config, &run_info, seed)) } else { None },
             watchdog: config.protocol.is_adapter().then(|| Watchdog::new(process.now())),
@@ -246,6 +244,7 @@ impl<'a> Client<'a> {
             success_forms: SuccessForms::default(),
             unclear_reply: None,
             capture_error: None,
+            has_captured: false,
             last_error: "no server answered".into(),
             errors_by_server: BTreeMap::new(),
             config,
@@ -482,7 +481,7 @@ impl<'a> Client<'a> {
         if let Some(error) = self.success_forms.config_error() {
             return Some(error);
         }
-        if self.captured.is_empty() && self.capture_error.is_some() {
+        if !self.has_captured && self.capture_error.is_some() {
             return self.capture_error.clone();
         }
         if self.config.kind != Workload::None

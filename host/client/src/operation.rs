@@ -4,6 +4,7 @@
 //! Keys and values are numbers here. The servers see key 3 as `k3`, and value 17 as `17` or, with padding, `17xxxx`.
 
 use crate::batch::Batch;
+use raftbox_scenario::BatchKind;
 use serde_json::{Value, json};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +26,10 @@ pub(crate) enum Action {
 impl Action {
     /// Whether it can fail with [`Reply::Mismatch`].
     pub(crate) fn is_conditional(self) -> bool {
-        matches!(self, Self::Cas(..) | Self::Acquire(_) | Self::Renew(_) | Self::Release(_))
+        match self {
+            Self::Batch(batch) => batch.kind == BatchKind::CasMany,
+            other => matches!(other, Self::Cas(..) | Self::Acquire(_) | Self::Renew(_) | Self::Release(_)),
+        }
     }
 
     /// Whether it writes nothing. The read of a queue still removes an element.

@@ -31,7 +31,8 @@ use crate::dialect::{Dialect, Envelope};
 use crate::operation::{Action, Operation, Reply, excerpt};
 use crate::place::Parts;
 use crate::{http, reply_heuristics};
-use raftbox_scenario::{BatchKind, ITEMS};
+use raftbox_observe::setup_state::Captured;
+use raftbox_scenario::{BatchKind, CONDITIONS, ITEMS};
 use serde::{Deserialize, Serialize};
 use template::allows_padding;
 
@@ -75,18 +76,21 @@ impl Protocol {
     #[must_use]
     pub fn padding(&self, dialect: &Dialect) -> u64 {
         let Self::Http(_, write, cas) = self else { return PADDING };
-        let write_many = dialect.batches.get(&BatchKind::WriteMany);
-        let write_many =
-            write_many.map(|batch| batch.request.replace(ITEMS, batch.item.as_deref().unwrap_or_default()));
-        let mut templates = [write].into_iter().chain(cas).chain(&write_many);
+        let batches = Vec::from_iter(dialect.batches.values().map(|batch| {
+            let request = batch.request.replace(CONDITIONS, batch.condition.as_deref().unwrap_or_default());
+            request.replace(ITEMS, batch.item.as_deref().unwrap_or_default())
+        }));
+        let mut templates = [write].into_iter().chain(cas).chain(&batches);
         if templates.all(|template| allows_padding(template)) { PADDING } else { 0 }
     }
 
-    /// Returns the request for an operation. `value_text` turns the number of a value into the text to store.
+    /// Returns the request for an operation. `value_text` turns the number of a value into the text to store, and
+    /// `fields_of` into the captured fields that a batch needs. Those of a single operation are in the envelope.
     pub(crate) fn encode_operation(
         &self,
         operation: Operation,
         value_text: &dyn Fn(u64) -> String,
+        fields_of: &dyn Fn(u64) -> Captured,
         envelope: Envelope<'_>,
     ) -> Vec<u8> {
         if let Self::Adapter(calls) = self {
@@ -107,7 +111,7 @@ impl Protocol {
             Action::Delete => dialect.delete.as_deref().unwrap_or("DEL {key}"),
             Action::Batch(batch) => {
                 let separator = if let Self::Redis(..) = self { " " } else { "," };
-                let request = batch::request(&dialect.batches[&batch.kind], separator, batch, value_text);
+                let request = batch::request(&dialect.batches[&batch.kind], separator, batch, value_text, fields_of);
                 return self.encode(&request, envelope);
             }
         };
@@ -326,6 +330,7 @@ mod tests {
         String::from_utf8(protocol.encode_operation(
             Operation { key: 0, action: CAS },
             &|value| value.to_string(),
+            &|_| Captured::new(),
             Envelope { host: "s1", ids: Some([3, 4]), captured: &[("token".into(), "t".into())].into(), dialect },
         ))
         .unwrap()
@@ -435,7 +440,7 @@ mod tests {
                 missing: vec!["none".into()],
                 ..Dialect::default()
             };
-            let batch = Batch { kind, reads: (0..2).collect(), writes: (0..0).collect(), first_value: 0 };
+            let batch = Batch::new(kind, (0..2).collect(), (0..0).collect(), 0);
             let operation = Operation { key: 0, action: Action::Batch(batch) };
             let (reply, _) = protocol.parse_reply(operation, bytes.as_bytes(), true, &dialect).unwrap();
             assert_eq!(&reply, expected, "{bytes}");

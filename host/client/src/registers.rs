@@ -8,7 +8,8 @@
 //!   a snapshot, and a new leader gets writes at once.
 //!
 //! With *versions*, a CAS names the version that a read has returned with the old value. Each value is written once, so
-//! the history can still have the value. `batches` adds the operations on several keys.
+//! the history can still have the value. `batches` adds the operations on several keys, and `conditions` those that also
+//! compare them.
 //!
 //! When the cluster has healed, each [`FinalStep`] must succeed in turn.
 //!
@@ -17,6 +18,7 @@
 //! cases: see `config_error` and `inconclusive_reason`.
 
 mod batches;
+mod conditions;
 
 use crate::operation::{Action, Operation, Reply, excerpt};
 use crate::traps::Traps;
@@ -24,10 +26,11 @@ use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
 use crate::{Config, reply_heuristics};
 use batches::Batches;
 use raftbox_event::LARGE_VALUES;
+use raftbox_observe::setup_state::Captured;
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use raftbox_scenario::BatchKind;
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The shortest and the longest pause of a worker during a burst.
 const BURST_PAUSE: (Nanos, Nanos) = (Nanos::ZERO, Nanos::from_micros(200));
@@ -132,8 +135,8 @@ pub(crate) struct Registers {
     worker_count: u32,
     has_cas: bool,
     has_delete: bool,
-    /// The values whose versions the client has read. It is `None` if a CAS names the old value instead.
-    versioned_values: Option<BTreeSet<u64>>,
+    /// The fields that the client has read with each value. It is `None` if a CAS names the old value instead.
+    versions: Option<BTreeMap<u64, Captured>>,
     batches: Batches,
     has_load_spikes: bool,
     /// Whether it chooses only reads, because the scenario decides the writes for now.
@@ -193,7 +196,7 @@ impl Registers {
             worker_count: config.workers,
             has_cas: config.protocol.has_cas(),
             has_delete: config.dialect.delete.as_ref().is_some_and(|request| !request.is_empty()),
-            versioned_values: has_versions.then(BTreeSet::new),
+            versions: has_versions.then(BTreeMap::new),
             batches: Batches::new(config, seed),
             has_load_spikes: false,
             is_held: false,
@@ -234,13 +237,17 @@ impl Registers {
 
     /// Whether a CAS of a key can expect a value.
     fn can_expect(&self, key: u32, value: u64) -> bool {
+        self.has_cas && self.can_name(key, value)
+    }
+
+    /// Whether a condition can name a value of a key, itself or by its version.
+    fn can_name(&self, key: u32, value: u64) -> bool {
         // Many servers start the versions of a key afresh after a delete. A version would then stand for two values.
-        let is_named = |values: &BTreeSet<u64>| values.contains(&value) && !is_cold_key(key);
-        self.has_cas && self.versioned_values.as_ref().is_none_or(is_named)
+        self.versions.as_ref().is_none_or(|versions| versions.contains_key(&value) && !is_cold_key(key))
     }
 
     fn can_delete(&self, key: u32) -> bool {
-        self.has_delete && (self.versioned_values.is_none() || is_cold_key(key))
+        self.has_delete && (self.versions.is_none() || is_cold_key(key))
     }
 
     fn random_key(&mut self) -> u32 {
@@ -259,9 +266,10 @@ impl Registers {
         let doubtful_read = self.batches.read_doubtful_key();
         let mut operation =
             doubtful_read.unwrap_or_else(|| Operation { key, action: self.random_action(key, is_burst) });
-        operation = self.batches.widen(operation, is_burst, &mut self.last_number);
+        operation = self.widen(operation, is_burst);
         if let Some(traps) = &mut self.traps {
-            operation.action = traps.replace(operation, self.known_values[key as usize].newest, &mut self.last_number);
+            let newest = self.known_values[operation.key as usize].newest;
+            operation.action = traps.replace(operation, newest, &mut self.last_number);
         }
         operation
     }
@@ -296,7 +304,7 @@ impl Registers {
             (4..8, Some(newest)) if is_burst => Action::Cas(newest, self.last_number),
             (0..8, _) => Action::Read,
             (8..11, Some(newest)) => Action::Cas(newest, self.last_number),
-            (12, Some(_)) if self.versioned_values.is_none() => self.impossible_cas(),
+            (12, Some(_)) if self.versions.is_none() => self.impossible_cas(),
             (11 | 12, Some(newest)) => Action::Cas(previous.unwrap_or(newest), self.last_number),
             _ => Action::Write(self.last_number),
         }
@@ -346,6 +354,7 @@ impl Registers {
         match (self.current_final_step(), self.newest_value(0)) {
             (FinalStep::ReadKey(key), _) => Operation { key, action: Action::Read },
             (FinalStep::Write, _) => Operation { key: self.stuck_key().unwrap_or(0), action: Action::Write(new) },
+            (FinalStep::Batch(BatchKind::CasMany), _) => self.final_cas_many(),
             (FinalStep::Batch(kind), _) => self.batches.build(kind, 0, true, &mut self.last_number),
             // The other half of these attempts are reads, which refresh the expected value.
             (FinalStep::Cas, Some(old)) if self.rng.below(2) == 0 && self.can_expect(0, old) => {
@@ -360,6 +369,7 @@ impl Registers {
         match self.current_final_step() {
             FinalStep::Write => operation.key == 0 && self.stuck_key().is_none(),
             FinalStep::Cas => matches!(operation.action, Action::Cas(..)),
+            FinalStep::Batch(_) => matches!(operation.action, Action::Batch(_)),
             _ => true,
         }
     }
@@ -623,14 +633,20 @@ impl Generator for Registers {
 
     fn widen_read(&mut self, read: Operation) -> Operation {
         let is_burst = self.burst_operations_left > 0;
-        self.batches.widen(read, is_burst, &mut self.last_number)
+        self.widen(read, is_burst)
     }
 
-    fn record_capture(&mut self, _read: Operation, reply: &Reply) -> Option<u64> {
-        let Reply::Value(Some(text)) = reply else { return None };
-        let value = self.parse_value(text).filter(|value| *value > 0)?;
-        self.versioned_values.as_mut()?.insert(value);
-        Some(value)
+    fn record_capture(&mut self, _read: Operation, reply: &Reply, fields: Captured) {
+        if let Reply::Value(Some(text)) = reply
+            && let Some(value @ 1..) = self.parse_value(text)
+            && let Some(versions) = &mut self.versions
+        {
+            versions.insert(value, fields);
+        }
+    }
+
+    fn captured(&self, value: u64) -> Option<&Captured> {
+        self.versions.as_ref()?.get(&value)
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
@@ -676,6 +692,7 @@ impl Generator for Registers {
             FinalStep::Write => "write",
             FinalStep::Cas => "cas",
             FinalStep::Batch(BatchKind::WriteMany | BatchKind::Transact) => "write of several keys",
+            FinalStep::Batch(BatchKind::CasMany) => "cas of several keys",
             FinalStep::Batch(_) => "read of several keys",
             _ => "read",
         }

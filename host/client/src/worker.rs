@@ -284,7 +284,8 @@ impl Client<'_> {
         let server = self.run_info.servers[worker.server_index].node;
         let mut captured = self.process.setup_state().captured_for(server);
         let (old, _) = operation.action.old_and_new();
-        captured.extend(self.captured.get(&old).cloned().unwrap_or_default());
+        let fields_of = |number| self.workload.captured(number).cloned().unwrap_or_default();
+        captured.extend(fields_of(old));
 
         self.last_request_id += 1;
         let client_id = worker.process_number + 1;
@@ -295,7 +296,7 @@ impl Client<'_> {
             dialect: &self.config.dialect,
         };
         let value_text = |value| self.workload.value_text(value);
-        with_timeout(&self.config.protocol, timeout).encode_operation(operation, &value_text, envelope)
+        with_timeout(&self.config.protocol, timeout).encode_operation(operation, &value_text, &fields_of, envelope)
     }
 
     /// Reads from the socket once. Returns the reply if it is now complete.
@@ -349,7 +350,11 @@ impl Client<'_> {
         } else if self.config.dialect.is_strict()
             && let Some((_, body)) = self.config.protocol.decode(received, is_closed)
         {
-            let (name, _) = self.workload.name_and_argument(operation);
+            let name = match operation.action {
+                // Its replies have other forms than those of the other transactions.
+                Action::Batch(_) if operation.action.is_conditional() => "cas_many",
+                _ => self.workload.name_and_argument(operation).0,
+            };
             self.success_forms.record(name, operation.action, reply, &body);
             self.capture(operation, reply, Parts { body: &body, bytes: received });
         }
@@ -394,7 +399,8 @@ impl Client<'_> {
         }
         match place::capture(places, &operation.key(), parts) {
             Ok(fields) => {
-                self.captured.extend(self.workload.record_capture(operation, reply).map(|number| (number, fields)));
+                self.has_captured = true;
+                self.workload.record_capture(operation, reply, fields);
             }
             Err(error) => self.capture_error = Some(error),
         }
@@ -403,7 +409,8 @@ impl Client<'_> {
     /// Returns the field by which the history says that a compare-and-set has found another value.
     fn mismatch_field(&self, operation: Operation, received: &[u8]) -> &'static str {
         let Config { protocol, dialect, .. } = &self.config;
-        if dialect.quirks.mismatch_is_plain_failure {
+        // The mismatch of a batch does not say which key had another value.
+        if dialect.quirks.mismatch_is_plain_failure || matches!(operation.action, Action::Batch(_)) {
             ""
         } else if protocol.only_assumes_mismatch(operation.action, received, dialect) {
             r#", "mismatch": "assumed""#

@@ -8,6 +8,7 @@
 //! it goes through a fixed sequence of *final steps*, and repeats each one until it succeeds. That checks liveness.
 
 use crate::operation::{Operation, Reply};
+use raftbox_observe::setup_state::Captured;
 use raftbox_programs::native::{NEVER, Nanos};
 use serde_json::Value;
 
@@ -81,11 +82,12 @@ pub(crate) trait Generator: Send {
         read
     }
 
-    /// Records that the client has captured the fields of a reply, before the call of `complete`. Returns the value or
-    /// the owner to which they belong, if there is one.
-    fn record_capture(&mut self, operation: Operation, _reply: &Reply) -> Option<u64> {
-        let (_, owner) = operation.action.old_and_new();
-        Some(owner)
+    /// Keeps the fields that the client has captured from a reply, before the call of `complete`.
+    fn record_capture(&mut self, _operation: Operation, _reply: &Reply, _fields: Captured) {}
+
+    /// Returns the captured fields that belong to a value, or to the owner of a lock.
+    fn captured(&self, _number: u64) -> Option<&Captured> {
+        None
     }
 
     /// Lets the workload delete keys, because a server has accepted the default request for that.

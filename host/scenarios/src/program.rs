@@ -48,7 +48,7 @@ mod pace;
 pub mod placeholder;
 mod start;
 
-pub use batch::{BatchKind, BatchRequest, ITEMS};
+pub use batch::{BatchKind, BatchRequest, CONDITIONS, ITEMS};
 pub use capture::SetupRequest;
 pub use client::{Admin, Protocol, Workload};
 pub use hosts::Hosts;
@@ -202,6 +202,9 @@ pub struct Program {
     /// For the built-in client: A table with the request that writes several keys at once.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub write_many: Option<BatchRequest>,
+    /// For the built-in client: A table with the request that writes several keys only if its conditions hold.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cas_many: Option<BatchRequest>,
     /// For the built-in client: A table with the request that reads several keys at once.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub read_many: Option<BatchRequest>,
@@ -219,7 +222,7 @@ pub struct Program {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answer: Option<String>,
     /// For all built-in clients: Fields of a reply that become placeholders, such as `{ version = "item.index" }`. They
-    /// pass from `read` to `cas`, or from the `write` of a lock to `renew` and `release`.
+    /// pass from `read` to `cas` and `cas_many`, or from the `write` of a lock to `renew` and `release`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub capture: BTreeMap<String, String>,
     /// For all built-in clients: Statuses and texts of replies which mean that the key has no value.

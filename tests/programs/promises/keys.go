@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"maps"
 	"net/http"
@@ -83,6 +84,30 @@ func (s *server) transact(_ *http.Request, body []byte) (int, string) {
 	return http.StatusOK, strings.Join(values, " ")
 }
 
+// writeIf writes some entries if each condition names the current value of its key, or its current version.
+func (s *server) writeIf(_ *http.Request, body []byte) (int, string) {
+	var request struct{ If, Then []entry }
+	check(json.Unmarshal(body, &request))
+	for _, wanted := range request.If {
+		isWritten := slices.ContainsFunc(request.Then, func(one entry) bool { return one.Key == wanted.Key })
+		if bug == "compares-only-written-keys" && !isWritten {
+			continue
+		}
+		found, exists := s.state.Entries[wanted.Key]
+		if !exists || wanted.Version != found.Version && !bytes.Equal(wanted.Value, found.Value) {
+			if bug == "writes-despite-mismatch" {
+				s.writeMany(request.Then[:1])
+			}
+			return http.StatusOK, `{"succeeded": false}`
+		}
+	}
+	if bug == "compares-early" {
+		s.yield()
+	}
+	s.writeMany(request.Then)
+	return http.StatusOK, `{"succeeded": true}`
+}
+
 func (s *server) serveKeys() {
 	s.listed = map[string]bool{}
 	for key := range s.state.Entries {
@@ -93,6 +118,7 @@ func (s *server) serveKeys() {
 
 	s.route("PUT /kv/{key}", s.write)
 	s.route("POST /transact", s.transact)
+	s.route("POST /if", s.writeIf)
 	s.route("GET /kv/{key}", func(request *http.Request, _ []byte) (int, string) {
 		if found, exists := s.state.Entries[request.PathValue("key")]; exists {
 			return http.StatusOK, encode([]entry{found})

@@ -29,6 +29,16 @@ read_many = { request = "GET /many?{items}", item = "key={key}", separator = "&"
 read_all = { request = "GET /all", answer = "{key}.Value:base64" }
 list_keys.request = "GET /keys"
 "#;
+const CAS_MANY: &str = r#"
+mismatch = ['"succeeded": false']
+cas_many.request = 'POST /if {"If": [{conditions}], "Then": [{items}]}'
+cas_many.item = '{"Key": "{key}", "Value": "{value:base64}"}'
+"#;
+const CONDITION_ON_VALUE: &str = r#"cas_many.condition = '{"Key": "{key}", "Value": "{old:base64}"}'"#;
+const CONDITION_ON_VERSION: &str = r#"
+capture.version = "0.Version"
+cas_many.condition = '{"Key": "{key}", "Version": {version}}'
+"#;
 const LEASES: &str = r#"
 protocol = "http"
 workload = "lock"
@@ -110,6 +120,31 @@ fn requests_for_several_keys_are_atomic_and_listings_are_current() {
         ("lists-deleted-keys", "that key had no value"),
     ] {
         finds(bug, &client, part);
+    }
+}
+
+#[test]
+fn a_conditional_transaction_compares_each_key_at_the_moment_of_its_writes() {
+    for condition in [CONDITION_ON_VALUE, CONDITION_ON_VERSION] {
+        let client = format!("{KEYS}{BATCHES}{CAS_MANY}{condition}");
+        passes(&format!("count = 2{client}"));
+        for bug in ["compares-only-written-keys", "compares-early", "writes-despite-mismatch"] {
+            finds(bug, &client, "");
+        }
+    }
+
+    // A single compare-and-set does not reach that code.
+    expect_with("--seeds 0..4", "compares-only-written-keys", &format!("{KEYS}{VERSION_IN_FIELD}{BATCHES}"), 0, "");
+}
+
+#[test]
+fn a_wrong_description_of_a_conditional_transaction_fails_no_server() {
+    for (right, wrong, message) in [
+        ("mismatch =", "# mismatch =", "cannot tell whether the reply"),
+        ("POST /if", "POST /when", "no cas_many succeeded"),
+        ("{old:base64}", "{old:base64}\", \"Value\": \"", "no cas_many succeeded"),
+    ] {
+        has_no_result(&format!("{KEYS}{CAS_MANY}{CONDITION_ON_VALUE}").replace(right, wrong), message);
     }
 }
 

@@ -139,8 +139,7 @@ mod tests {
     #[test]
     fn a_reply_is_complete_with_its_last_byte_and_an_error_may_have_an_effect() {
         let dialect = Dialect { rejected: vec!["not leader".into()], ..Dialect::default() };
-        let batch =
-            |kind| Action::Batch(Batch { kind, reads: (0..2).collect(), writes: (0..0).collect(), first_value: 0 });
+        let batch = |kind| Action::Batch(Batch::new(kind, (0..2).collect(), (0..0).collect(), 0));
         for (action, text, reply) in [
             (Action::Read, "value 3\n7\nx", Reply::Value(Some("7\nx".into()))),
             (Action::Read, "value 0\n", Reply::Value(None)),

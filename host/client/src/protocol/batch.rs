@@ -12,32 +12,43 @@
 
 use super::template::fill;
 use crate::batch::Batch;
+use crate::dialect::fill_captured;
 use crate::operation::key_name;
 use crate::place::{Parts, Place, follow};
-use raftbox_scenario::{BatchKind, BatchRequest, ITEMS};
+use raftbox_observe::setup_state::Captured;
+use raftbox_scenario::placeholder::replace;
+use raftbox_scenario::{BatchKind, BatchRequest, CONDITIONS, ITEMS};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// The placeholder for the position of a key in its request, from 0.
 const INDEX: &str = "{index}";
 
-/// Returns the request in the syntax of the cluster file.
+/// Returns the request in the syntax of the cluster file. `fields_of` returns the fields that were read with a value.
 pub(super) fn request(
     template: &BatchRequest,
     default_separator: &str,
     batch: Batch,
     value_text: &dyn Fn(u64) -> String,
+    fields_of: &dyn Fn(u64) -> Captured,
 ) -> String {
-    let item = template.item.as_deref().unwrap_or_default();
-    let mut items = Vec::new();
-    for key in batch.reads.iter() {
-        items.push(fill(item, "key", &key_name(key)));
-    }
-    for (key, value) in batch.written() {
-        items.push(fill(&fill(item, "key", &key_name(key)), "value", &value_text(value)));
-    }
+    let part_for = |part: &Option<String>, key: u32| {
+        let text = fill(part.as_deref().unwrap_or_default(), "key", &key_name(key));
+        match batch.conditions().find(|(compared, _)| *compared == key) {
+            Some((_, old)) => fill_captured(&fill(&text, "old", &value_text(old)), &fields_of(old)),
+            None => text,
+        }
+    };
+    let conditions = Vec::from_iter(batch.conditions().map(|(key, _)| part_for(&template.condition, key)));
+    let items: Vec<String> = if batch.kind == BatchKind::ReadMany {
+        batch.reads.iter().map(|key| part_for(&template.item, key)).collect()
+    } else {
+        batch.written().map(|(key, value)| fill(&part_for(&template.item, key), "value", &value_text(value))).collect()
+    };
+
     let separator = template.separator.as_deref().unwrap_or(default_separator);
-    raftbox_scenario::placeholder::replace(&template.request, ITEMS, &items.join(separator))
+    let request = replace(&template.request, CONDITIONS, &conditions.join(separator));
+    replace(&request, ITEMS, &items.join(separator))
 }
 
 /// Returns the value of each key that a batch reads, or `None` if the reply has an unexpected form.
@@ -92,23 +103,38 @@ fn values_in_usual_forms(kind: BatchKind, keys: &[String], body: &str) -> Option
 mod tests {
     use super::*;
     use crate::batch::KeySet;
-    use BatchKind::{ListKeys, ReadAll, ReadMany, WriteMany};
+    use BatchKind::{CasMany, ListKeys, ReadAll, ReadMany, WriteMany};
     use serde_json::json;
 
     fn template(fields: Value) -> BatchRequest {
         serde_json::from_value(fields).unwrap()
     }
 
+    /// The version of each value is ten times that value.
+    fn filled(template: &BatchRequest, batch: Batch) -> String {
+        request(template, ",", batch, &|value| value.to_string(), &|value| [("v".into(), format!("{value}0"))].into())
+    }
+
+    #[test]
+    fn each_compared_key_gets_its_own_value_and_version() {
+        let batch = Batch::new(CasMany, KeySet::from_iter([0, 3]), KeySet::from_iter([3]), 17);
+        let batch = Batch { expected: [Some(5), Some(6), None, None], ..batch };
+        let fields =
+            json!({ "request": "{conditions} {items}", "condition": "{key}={old}@{v}", "item": "{key}@{v}:{value}" });
+        assert_eq!(filled(&template(fields), batch), "k0=5@50,k3=6@60 k3@60:17");
+        assert_eq!(batch.steps(&[]), json!([["r", "k0", 5], ["r", "k3", 6], ["w", "k3", 17]]));
+    }
+
     #[test]
     fn a_request_has_one_item_for_each_key() {
         let keys = KeySet::from_iter([0, 3]);
-        let write = Batch { kind: WriteMany, reads: KeySet::default(), writes: keys, first_value: 17 };
+        let write = Batch::new(WriteMany, KeySet::default(), keys, 17);
         let put = template(json!({ "request": "POST /txn [{items}]", "item": r#"["{key}","{value:base64}"]"# }));
-        assert_eq!(request(&put, ",", write, &|value| value.to_string()), r#"POST /txn [["k0","MTc="],["k3","MTg="]]"#);
+        assert_eq!(filled(&put, write), r#"POST /txn [["k0","MTc="],["k3","MTg="]]"#);
 
-        let read = Batch { kind: ReadMany, reads: keys, writes: KeySet::default(), first_value: 0 };
+        let read = Batch::new(ReadMany, keys, KeySet::default(), 0);
         let get = template(json!({ "request": "GET /kv?{items}", "item": "key={key}", "separator": "&" }));
-        assert_eq!(request(&get, ",", read, &|_| String::new()), "GET /kv?key=k0&key=k3");
+        assert_eq!(filled(&get, read), "GET /kv?key=k0&key=k3");
     }
 
     #[test]
@@ -126,7 +152,7 @@ mod tests {
             (ReadAll, None, r#"["other", "k0", "k1", "17"]"#, true),
             (ReadAll, None, r#"["17"]"#, false),
         ] {
-            let batch = Batch { kind, reads: KeySet::from_iter([0, 1]), writes: KeySet::default(), first_value: 0 };
+            let batch = Batch::new(kind, KeySet::from_iter([0, 1]), KeySet::default(), 0);
             let found = values(&template(json!({ "request": "", "answer": answer })), batch, body);
             assert_eq!(found, is_understood.then(|| vec![None, Some("17".into())]), "{body}");
         }
@@ -134,8 +160,7 @@ mod tests {
 
     #[test]
     fn a_list_has_whole_names() {
-        let batch =
-            Batch { kind: ListKeys, reads: KeySet::from_iter([0, 1]), writes: KeySet::default(), first_value: 0 };
+        let batch = Batch::new(ListKeys, KeySet::from_iter([0, 1]), KeySet::default(), 0);
         for (answer, body) in [
             (None, "app/k1,k00"),
             (Some("keys"), r#"{"keys": ["k1"], "next": "k0"}"#),

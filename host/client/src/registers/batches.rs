@@ -29,17 +29,19 @@ struct KindResults {
 }
 
 pub(super) struct Batches {
-    rng: RandomStream,
+    pub(super) rng: RandomStream,
     /// The kinds that the servers have, those that only read first.
     kinds: Vec<KindResults>,
     eighths: u64,
     key_count: u32,
-    /// The keys that a batch with an unknown result has written, and that no reply has shown since.
-    doubtful_keys: BTreeSet<u32>,
+    /// Whether a `cas_many` can compare a key that it does not write.
+    pub(super) has_separate_conditions: bool,
+    /// The keys of each batch with an unknown result or a mismatch, until a reply shows them.
+    pub(super) doubtful_keys: BTreeSet<u32>,
 }
 
 fn only_reads(kind: BatchKind) -> bool {
-    !matches!(kind, BatchKind::WriteMany | BatchKind::Transact)
+    !matches!(kind, BatchKind::WriteMany | BatchKind::CasMany | BatchKind::Transact)
 }
 
 impl Batches {
@@ -52,6 +54,7 @@ impl Batches {
             kinds: config.dialect.batches.keys().map(results).collect(),
             eighths,
             key_count: config.keys,
+            has_separate_conditions: config.dialect.batches.values().any(|request| request.condition.is_some()),
             doubtful_keys: BTreeSet::new(),
         }
     }
@@ -76,10 +79,16 @@ impl Batches {
         &mut self.results_mut(kind).tally
     }
 
-    /// Draws a kind that only reads, or one that writes. Returns `None` if a single operation has its turn.
-    fn draw_kind(&mut self, reads: bool) -> Option<BatchKind> {
-        let kinds = self.kinds.iter().map(|results| results.kind);
-        let fitting = Vec::from_iter(kinds.filter(|kind| only_reads(*kind) == reads));
+    /// Draws a kind to send instead of a single operation. Returns `None` if that operation has its turn.
+    fn draw_kind(&mut self, single: Operation) -> Option<BatchKind> {
+        let fits = |kind: &BatchKind| match single.action {
+            Action::Read => only_reads(*kind),
+            _ if is_cold_key(single.key) => false,
+            Action::Write(_) => !only_reads(*kind),
+            Action::Cas(..) => *kind == BatchKind::CasMany,
+            _ => false,
+        };
+        let fitting = Vec::from_iter(self.kinds.iter().map(|results| results.kind).filter(fits));
         if fitting.is_empty() || self.rng.below(8) >= self.eighths {
             return None;
         }
@@ -87,13 +96,20 @@ impl Batches {
     }
 
     /// Draws at least two of the candidates, among them `key` if that is one.
-    fn draw_keys(&mut self, candidates: &[u32], key: u32) -> KeySet {
+    pub(super) fn draw_keys(&mut self, candidates: &[u32], key: u32) -> KeySet {
         loop {
             let keys: KeySet = candidates.iter().copied().filter(|one| *one == key || self.rng.below(2) == 0).collect();
             if keys.len() >= candidates.len().min(2) {
                 return keys;
             }
         }
+    }
+
+    /// Draws all or one of the keys that a transaction reads. Two transactions that write the same key can lose an
+    /// update, and two that write different ones can skew.
+    pub(super) fn draw_written_keys(&mut self, reads: KeySet) -> KeySet {
+        let one_key = KeySet::from_iter([choose(&mut self.rng, &Vec::from_iter(reads.iter()))]);
+        if self.rng.below(2) == 0 { reads } else { one_key }
     }
 
     /// Returns a batch of a kind, around a key. With `is_whole`, it has all the keys that it can have.
@@ -112,16 +128,14 @@ impl Batches {
             BatchKind::ReadAll | BatchKind::ListKeys => (all_keys.into_iter().collect(), none),
             BatchKind::ReadMany => (some_of(&all_keys), none),
             BatchKind::WriteMany => (none, some_of(&warm_keys)),
-            // Two transactions that write the same key can lose an update, and two that write different ones can skew.
             BatchKind::Transact => {
                 let reads = some_of(&warm_keys);
-                let read_keys = Vec::from_iter(reads.iter());
-                let one_key = KeySet::from_iter([choose(&mut self.rng, &read_keys)]);
-                (reads, if self.rng.below(2) == 0 { reads } else { one_key })
+                (reads, self.draw_written_keys(reads))
             }
+            BatchKind::CasMany => unreachable!("it needs the known values, so `conditions` builds it"),
         };
 
-        let batch = Batch { kind, reads, writes, first_value: *last_number + 1 };
+        let batch = Batch::new(kind, reads, writes, *last_number + 1);
         *last_number += writes.len() as u64;
         Operation { key: writes.iter().next().unwrap_or(key), action: Action::Batch(batch) }
     }
@@ -139,16 +153,6 @@ impl Batches {
         self.doubtful_keys.remove(&key);
     }
 
-    /// Returns the operation to send instead of a single read or write. That is a batch in this run's share of cases.
-    pub(super) fn widen(&mut self, single: Operation, is_burst: bool, last_number: &mut u64) -> Operation {
-        let kind = match single.action {
-            Action::Read => self.draw_kind(true),
-            Action::Write(_) if !is_cold_key(single.key) => self.draw_kind(false),
-            _ => None,
-        };
-        kind.map_or(single, |kind| self.build(kind, single.key, is_burst, last_number))
-    }
-
     /// Returns the error in the cluster file that the replies suggest. A final step waits for the kind `awaited`.
     pub(super) fn config_error(&self, awaited: Option<BatchKind>, last_error: &str) -> Option<String> {
         for KindResults { kind, tally, has_found_value } in &self.kinds {
@@ -156,7 +160,7 @@ impl Batches {
             if tally.ok == 0 && awaited == Some(*kind) {
                 return Some(format!("no {kind} succeeded; {quote}"));
             }
-            if tally.ok > 0 && !has_found_value && *kind != BatchKind::WriteMany {
+            if tally.ok > 0 && !has_found_value && !matches!(kind, BatchKind::WriteMany | BatchKind::CasMany) {
                 return Some(format!("no {kind} found a value; {quote}"));
             }
         }
@@ -168,11 +172,20 @@ impl Batches {
     }
 }
 
-fn choose<T: Copy>(rng: &mut RandomStream, choices: &[T]) -> T {
+pub(super) fn choose<T: Copy>(rng: &mut RandomStream, choices: &[T]) -> T {
     choices[usize::try_from(rng.below(choices.len() as u64)).expect("it is an index")]
 }
 
 impl Registers {
+    /// Returns the operation to send instead of a single one. That is a batch in this run's share of cases.
+    pub(super) fn widen(&mut self, single: Operation, is_burst: bool) -> Operation {
+        match self.batches.draw_kind(single) {
+            Some(BatchKind::CasMany) => self.random_cas_many(single.key, is_burst),
+            Some(kind) => self.batches.build(kind, single.key, is_burst, &mut self.last_number),
+            None => single,
+        }
+    }
+
     /// Counts the reply to a batch, and returns its line of the history.
     pub(super) fn complete_batch(&mut self, batch: Batch, reply: &Reply) -> Outcome {
         let results = match reply {
@@ -182,8 +195,14 @@ impl Registers {
         };
 
         let tally = self.batches.tally_mut(batch.kind);
+        if *reply == Reply::Mismatch {
+            tally.misses += 1;
+            // The next reads show which value has changed, and whether the server has written some keys anyway.
+            self.batches.doubtful_keys.extend(batch.reads.iter());
+            return Outcome { kind: Completion::Fail, value: batch.steps(&[]), has_error: true };
+        }
         let Some(results) = results else {
-            let may_have_effect = !only_reads(batch.kind) && !matches!(reply, Reply::Rejected | Reply::Mismatch);
+            let may_have_effect = !only_reads(batch.kind) && *reply != Reply::Rejected;
             *if may_have_effect { &mut tally.unknown } else { &mut tally.failed } += 1;
             if may_have_effect {
                 self.batches.doubtful_keys.extend(batch.writes.iter());

@@ -12,6 +12,7 @@
 //! headers = { Authorization = "Bearer {token}" }
 //! ```
 
+use super::batch::mentions;
 use super::check::{Machines, check_names};
 use super::client::has_path;
 use super::{Program, Protocol, Workload};
@@ -22,8 +23,22 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The placeholders of requests that raftbox fills by itself.
-const RESERVED_NAMES: [&str; 13] =
-    ["client", "id", "index", "items", "key", "members", "node", "node0", "old", "peer", "revision", "role", "value"];
+const RESERVED_NAMES: [&str; 14] = [
+    "client",
+    "conditions",
+    "id",
+    "index",
+    "items",
+    "key",
+    "members",
+    "node",
+    "node0",
+    "old",
+    "peer",
+    "revision",
+    "role",
+    "value",
+];
 /// With versions, only every third key is deleted.
 const KEYS_FOR_DELETES_MIN: u32 = 3;
 
@@ -117,11 +132,12 @@ impl Program {
     pub(super) fn check_capture(&self, built_in: &Self, scenario: &Scenario) -> Checked {
         check_names_of_fields("capture", &self.capture)?;
 
+        let cas_many = built_in.cas_many.iter().flat_map(|batch| [&batch.condition, &batch.item]);
         let (users, requests) = match self.workload.unwrap_or_default() {
             _ if self.capture.is_empty() => return Ok(()),
-            Workload::Register => ("`cas`", [&built_in.cas, &None]),
+            Workload::Register => ("`cas` or `cas_many`", cas_many.chain([&built_in.cas]).collect()),
             // Without its reply, the client could never release a lock that does not expire.
-            Workload::Lock if self.lease.is_some() => ("`renew` or `release`", [&self.renew, &self.release]),
+            Workload::Lock if self.lease.is_some() => ("`renew` or `release`", vec![&self.renew, &self.release]),
             _ => return wrong_key("capture", "only registers and locks with a `lease` have `capture`"),
         };
         let requests = Vec::from_iter(requests.into_iter().flatten());
@@ -132,6 +148,14 @@ impl Program {
             let is_used = requests.iter().copied().chain(self.headers.values()).any(|text| text.contains(&name));
             if requests.is_empty() || !is_used {
                 return wrong_key("capture", format!("no request uses {name}; expected it in {users}, or in a header"));
+            }
+        }
+
+        // If only `cas_many` used the version, `cas` could be a plain write, and a correct server would fail.
+        if let Some(cas) = &built_in.cas {
+            let has_version = |text: &String| placeholders_of(&self.capture).any(|name| text.contains(&name));
+            if !mentions(cas, "old") && !has_version(cas) && !self.headers.values().any(has_version) {
+                return wrong_key("cas", "cas lacks {old}, or a captured version");
             }
         }
 

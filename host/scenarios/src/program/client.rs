@@ -199,7 +199,7 @@ impl Program {
 
         let shared = scenario.client.as_ref().unwrap_or(self);
         self.check_operations(shared)?;
-        self.check_batches(shared.workload.unwrap_or_default())
+        self.check_batches(shared)
     }
 
     fn check_ports(&self, nodes: u32) -> Checked {

@@ -15,6 +15,10 @@ fn read(lines: &str) -> Result<Scenario, String> {
 fn each_mistake_is_named_and_its_correction_is_accepted() {
     let many = "read_many = { request = 'GET /kv?{items}', item = 'k={key:base64}', answer = 'v.{index}' }\n";
     let versions = "capture.version = 'v'\ncas = 'PUT /{key}?v={version} {value:base64}'\ndelete = 'DELETE /{key}'\n";
+    let txn =
+        "cas_many = { request = 'PUT /t?{conditions} {items}', condition = '{key}={old}', item = '{key}:{value}' }";
+    let guarded = "capture.version = 'v'\ncas = 'PUT /{key}/{old} {value}'\n\
+                   cas_many = { request = 'PUT /t {items}', item = '{key}@{version}:{value}' }";
     let lease = format!("{LOCK}lease = '2s'\nrenew = 'POST /l {{value}}'\n");
     let token = format!("read = 'GET /{{key}}?t={{token}}'\n{LOGIN}");
 
@@ -26,6 +30,13 @@ fn each_mistake_is_named_and_its_correction_is_accepted() {
         (many, "read_many", "read_all", "read_all names no keys"),
         (many, "read_many", "write_many", "item lacks {value}"),
         (many, "read_many", "keys = 1\nread_many", "needs at least 2"),
+        (txn, "?{conditions}", "", "request lacks {conditions}"),
+        (txn, "{key}={old}", "{old}", "condition lacks {key}"),
+        (txn, "={old}", "", "condition lacks {old}"),
+        (txn, "={old}", "={old}{value}", "there is no placeholder {value}"),
+        (txn, "cas_many", "write_many", "only cas_many has `condition`"),
+        (guarded, "@{version}", "", "cas_many compares nothing"),
+        (guarded, "/{old}", "", "cas lacks {old}"),
         ("isolation = 'serializable'", "serializable", "serial", "expected one of strict-serializable"),
         (versions, "?v={version}", "", "no request uses {version}"),
         (versions, "capture.version", "capture.old", "raftbox fills {old} by itself"),

@@ -14,7 +14,7 @@
 
 use super::batch::mentions;
 use super::capture::placeholders_of;
-use super::{BatchKind, ITEMS, Program, Protocol};
+use super::{BatchKind, CONDITIONS, ITEMS, Program, Protocol};
 use crate::mistake::{Checked, wrong_key};
 use crate::{Scenario, Setting};
 
@@ -247,7 +247,9 @@ impl Program {
         let in_read = [&in_any[..], &["{key}"]].concat();
         let in_write = [&in_read[..], &["{value}"]].concat();
         let in_cas = [&in_write[..], &["{old}"], &of_client].concat();
+        let in_condition = [&in_read[..], &["{old}"], &of_client].concat();
         let in_batch = [&in_any[..], &[ITEMS]].concat();
+        let in_conditional_batch = [&in_batch[..], &[CONDITIONS]].concat();
         let mut templates: Vec<(String, Option<&String>, &[&str])> = vec![
             ("read".into(), self.read.as_ref(), &in_read),
             ("delete".into(), self.delete.as_ref(), &in_read),
@@ -261,10 +263,19 @@ impl Program {
         ];
         templates.extend(self.capture.values().map(|place| ("capture".into(), Some(place), &["{key}"][..])));
         for (kind, batch) in self.batches() {
-            let in_item = if kind == BatchKind::WriteMany { &in_write } else { &in_read };
-            let in_request = if batch.item.is_some() { &in_batch } else { &in_any };
+            let in_item = match kind {
+                BatchKind::WriteMany => &in_write,
+                BatchKind::CasMany => &in_cas,
+                _ => &in_read,
+            };
+            let in_request = match (&batch.item, &batch.condition) {
+                (_, Some(_)) => &in_conditional_batch,
+                (Some(_), None) => &in_batch,
+                (None, None) => &in_any,
+            };
             templates.push((format!("{kind}.request"), Some(&batch.request), in_request));
             templates.push((format!("{kind}.item"), batch.item.as_ref(), in_item));
+            templates.push((format!("{kind}.condition"), batch.condition.as_ref(), &in_condition));
             let in_answer: &[&str] = if kind == BatchKind::ListKeys { &[] } else { &["{key}", "{index}"] };
             templates.push((format!("{kind}.answer"), batch.answer.as_ref(), in_answer));
         }
