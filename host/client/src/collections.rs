@@ -17,7 +17,7 @@
 use crate::elements::{ELEMENT_OFFSET, ElementParser, candidates};
 use crate::lock::Lock;
 use crate::operation::{Action, Operation, Reply};
-use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
+use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause, Tally};
 use crate::{Config, NUMBERS_PER_CLIENT, Protocol, RunInfo};
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use raftbox_scenario::Workload;
@@ -29,38 +29,6 @@ const LARGE_AFTER_OPERATIONS: u64 = 200;
 const FINAL_STEPS: u32 = 2;
 /// A subscription during the faults lasts this many timeouts, so that it outlasts a change of the leader.
 const SUBSCRIPTION_TIMEOUTS: u64 = 4;
-
-/// The results of one of the two operations.
-struct Tally {
-    /// The name of the operation in the history.
-    name: &'static str,
-    ok: u64,
-    total: u64,
-    last_reply: String,
-}
-
-impl Tally {
-    fn new(name: &'static str) -> Self {
-        Self { name, ok: 0, total: 0, last_reply: String::new() }
-    }
-
-    fn record(&mut self, completion: Completion, text: &str) {
-        if completion == Completion::Ok {
-            self.ok += 1;
-        }
-        self.total += 1;
-        text.clone_into(&mut self.last_reply);
-    }
-
-    /// Quotes the last reply, or the client's last error if no such operation has ended.
-    fn quote_last_reply(&self, last_error: &str) -> String {
-        if self.total == 0 { format!("last error: {last_error}") } else { format!("last reply: {}", self.last_reply) }
-    }
-
-    fn summary(&self) -> String {
-        format!("{}: {} ok of {}", self.name, self.ok, self.total)
-    }
-}
 
 pub(crate) struct Collections {
     kind: Workload,

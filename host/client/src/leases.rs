@@ -8,11 +8,10 @@
 //! After the faults, the client must acquire each lock once more. So an abandoned lock must expire.
 
 use crate::operation::{Action, Operation, Reply};
-use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
+use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause, Tally, random_key};
 use crate::{Config, RunInfo};
 use raftbox_observe::setup_state::Captured;
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
-use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A holder that can renew gives up its lock at one of this many turns.
@@ -30,14 +29,6 @@ struct Holder {
     owner: u64,
     confirmed_at: Nanos,
     next_turn_at: Nanos,
-}
-
-/// The results of one kind of operation.
-#[derive(Default)]
-struct Tally {
-    ok: u64,
-    total: u64,
-    last_reply: String,
 }
 
 pub(crate) struct Leases {
@@ -119,7 +110,7 @@ impl Leases {
             }
             self.holders.remove(index);
         }
-        let key = u32::try_from(self.rng.below(self.key_count.into())).expect("it is below a number of 32 bits");
+        let key = random_key(&mut self.rng, self.key_count);
         self.acquire(key)
     }
 
@@ -194,10 +185,6 @@ impl Generator for Leases {
         if is_healed { (self.final_operation(), Some(0)) } else { (self.random_operation(), None) }
     }
 
-    fn name_and_argument(&self, operation: Operation) -> (&'static str, Value) {
-        (operation.name(), json!(operation.action.old_and_new().1))
-    }
-
     fn complete(&mut self, operation: Operation, final_step: Option<u32>, reply: &Reply, text: &str) -> Outcome {
         self.update_holders(operation, reply);
         let is_ok = *reply == Reply::Done;
@@ -205,18 +192,14 @@ impl Generator for Leases {
             self.reacquired.insert(operation.key);
         }
 
-        let (name, owner) = self.name_and_argument(operation);
-        let tally = self.tallies.entry(name).or_default();
-        tally.ok += u64::from(is_ok);
-        tally.total += 1;
-        text.clone_into(&mut tally.last_reply);
-
         let kind = match reply {
             Reply::Done => Completion::Ok,
             Reply::Mismatch | Reply::Rejected => Completion::Fail,
             _ => Completion::Info,
         };
-        Outcome { kind, value: owner, has_error: !is_ok }
+        let name = operation.name();
+        self.tallies.entry(name).or_insert_with(|| Tally::new(name)).record(kind, text);
+        Outcome { kind, value: operation.value(), has_error: !is_ok }
     }
 
     fn is_done(&self) -> bool {
@@ -224,7 +207,13 @@ impl Generator for Leases {
     }
 
     fn awaited_operation(&self) -> &'static str {
-        if self.first_lock_to_reacquire().is_some() { "acquire" } else { "release" }
+        if self.first_lock_to_reacquire().is_some() {
+            "acquire"
+        } else if self.has_tested_renewal() {
+            "release"
+        } else {
+            "renew"
+        }
     }
 
     fn config_error(&self, last_error: &str) -> Option<String> {
@@ -232,11 +221,29 @@ impl Generator for Leases {
             return Some(format!("no acquire succeeded; last error: {last_error}"));
         }
         let (name, tally) = self.tallies.iter().find(|(_, tally)| tally.ok == 0)?;
-        Some(format!("no {name} succeeded; last reply: {}", tally.last_reply))
+        Some(format!("no {name} succeeded; {}", tally.quote_last_reply(last_error)))
     }
 
     fn summary(&self) -> Option<String> {
-        let parts = self.tallies.iter().map(|(name, tally)| format!("{name}: {} ok of {}", tally.ok, tally.total));
-        Some(Vec::from_iter(parts).join("; "))
+        Some(Vec::from_iter(self.tallies.values().map(Tally::summary)).join("; "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn it_names_the_operation_that_it_waits_for() {
+        let mut config = Config { keys: 1, ..crate::tests::config("lock") };
+        config.dialect.renew = Some("renew".into());
+        let mut leases = Leases::new(&config, Nanos::from_secs(1), &RunInfo::default(), 0);
+        for name in ["acquire", "renew", "release"] {
+            assert_eq!(leases.awaited_operation(), name);
+            let (operation, final_step) = leases.next(true);
+            assert_eq!(operation.name(), name);
+            leases.complete(operation, final_step, &Reply::Done, "");
+        }
+        assert!(leases.is_done());
     }
 }

@@ -40,6 +40,11 @@ impl Action {
         }
     }
 
+    /// Returns the action whose errors it has. A batch that only reads has those of a single read.
+    pub(crate) fn for_errors(self) -> Self {
+        if matches!(self, Self::Batch(_)) && self.is_read() { Self::Read } else { self }
+    }
+
     /// Returns the numbers for `{old}` and `{value}`. One that it lacks is 0.
     pub(crate) fn old_and_new(self) -> (u64, u64) {
         match self {

@@ -7,7 +7,7 @@
 use crate::rpc::{Cut, Rpc};
 use crate::{Config, RunInfo};
 use raftbox_observe::host_line::MachineLimit;
-use raftbox_programs::native::{Host, NEVER, NativeProcess, SyscallError, SyscallResult};
+use raftbox_programs::native::{NEVER, NativeProcess, SyscallError, SyscallResult};
 use raftbox_scenario::placeholder::{PEER, replace, unescape};
 
 pub(crate) const EXIT_REQUEST_FAILED: u32 = 1;
@@ -31,25 +31,24 @@ pub(crate) async fn send(
     let is_member_list =
         config.list.as_ref().is_some_and(|template| unescape(&replace(template, PEER, &server_number)) == *request);
 
-    let (_, succeeds) = call_and_print(process, &config, *server, request, is_member_list).await?;
-    if succeeds { Ok(()) } else { Err(SyscallError::Exit(EXIT_REQUEST_FAILED)) }
-}
-
-/// Sends a request, waits for the reply, and prints it. Returns the call, and whether it has succeeded.
-pub(crate) async fn call_and_print(
-    process: &mut NativeProcess,
-    config: &Config,
-    server: Host,
-    request: &str,
-    is_member_list: bool,
-) -> SyscallResult<(Rpc, bool)> {
-    let mut call = Rpc::start(process, config, server, request)?;
-    let (mut succeeds, mut text) = loop {
-        if let Some(result) = call.poll_reply(process, config)? {
-            break result;
+    let mut call = Rpc::start(process, &config, *server, request)?;
+    loop {
+        if let Some((succeeds, text)) = poll_result(&mut call, process, &config, is_member_list)? {
+            process.print(format!("{text}\n").as_bytes())?;
+            return if succeeds { Ok(()) } else { Err(SyscallError::Exit(EXIT_REQUEST_FAILED)) };
         }
         process.yield_to_cluster(NEVER).await?;
-    };
+    }
+}
+
+/// Returns whether a call has succeeded, and its reply or its error. Returns `None` if it must wait.
+pub(crate) fn poll_result(
+    call: &mut Rpc,
+    process: &mut NativeProcess,
+    config: &Config,
+    is_member_list: bool,
+) -> SyscallResult<Option<(bool, String)>> {
+    let Some((mut succeeds, mut text)) = call.poll_reply(process, config)? else { return Ok(None) };
     if call.cut == Some(Cut::TooLong) {
         return Err(process.stop_at_limit(MachineLimit::Reply));
     }
@@ -65,6 +64,5 @@ pub(crate) async fn call_and_print(
     if call.was_refused() {
         text = "connection refused".into();
     }
-    process.print(format!("{}\n", text.trim_end()).as_bytes())?;
-    Ok((call, succeeds))
+    Ok(Some((succeeds, text.trim_end().to_owned())))
 }

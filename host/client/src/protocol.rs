@@ -26,7 +26,6 @@ mod template;
 
 pub use adapter::Calls;
 
-use crate::batch::Batch;
 use crate::dialect::{Dialect, Envelope};
 use crate::operation::{Action, Operation, Reply, excerpt};
 use crate::place::Parts;
@@ -233,11 +232,6 @@ impl Protocol {
         if self.is_adapter() {
             return adapter::parse_reply(action, bytes, dialect);
         }
-        if let Action::Batch(batch) = action
-            && action.is_read()
-        {
-            return self.parse_values(batch, bytes, is_closed, dialect);
-        }
         if let Self::Redis(..) = self {
             return redis::parse_reply_in_dialect(action, bytes, dialect);
         }
@@ -250,34 +244,39 @@ impl Protocol {
         let reply = if let Self::Etcd = self {
             etcd_json::parse_reply(action, status, &body)
         } else {
-            let usual = usual_http_meaning(operation, status, Parts { body: &body, bytes }, dialect);
-            dialect.reconsider(action, Some(status), &body, usual)
+            let single = Operation { action: action.for_errors(), ..operation };
+            let usual = usual_http_meaning(single, status, Parts { body: &body, bytes }, dialect);
+            let data = (200..300).contains(&status).then_some(body.as_str());
+            final_meaning(action, usual, Response { status: Some(status), text: &body, data }, dialect)
         };
         Some((reply, format!("status {status} {}", excerpt(&body)).trim().to_owned()))
     }
+}
 
-    /// Like [`Self::parse_reply`], for a batch that only reads.
-    fn parse_values(&self, batch: Batch, bytes: &[u8], is_closed: bool, dialect: &Dialect) -> Option<(Reply, String)> {
-        // Its errors are those of a single read.
-        let (reply, text) = self.parse_reply(Operation { key: 0, action: Action::Read }, bytes, is_closed, dialect)?;
-        if !reply.has_values() {
-            return Some((reply, text));
-        }
+/// A complete reply of HTTP or Redis.
+#[derive(Clone, Copy)]
+struct Response<'a> {
+    /// Only HTTP has one.
+    status: Option<u16>,
+    /// The text that the user's patterns can match.
+    text: &'a str,
+    /// The text in which a batch can find its values. An error has none.
+    data: Option<&'a str>,
+}
 
-        let (succeeds, body) = self.decode(bytes, is_closed)?;
-        let status = http::response(bytes, is_closed).ok().flatten().map(|(status, _)| status);
-        let is_missing = !succeeds || dialect.configured_meaning(Action::Read, status, &body).is_some();
+/// Returns the meaning of a response in a dialect, given the `usual` one for [`Action::for_errors`].
+fn final_meaning(action: Action, usual: Reply, response: Response<'_>, dialect: &Dialect) -> Reply {
+    let Response { status, text, data } = response;
+    let reply = dialect.reconsider(action.for_errors(), status, text, usual);
+    let (Action::Batch(batch), Reply::Value(_)) = (action, &reply) else { return reply };
 
-        // The values in a success have priority, because a text of `missing` can be about one of the keys.
-        let body = if let Self::Redis(..) = self { redis::reply_as_json(bytes)? } else { body };
-        let reply = match batch::values(&dialect.batches[&batch.kind], batch, &body).filter(|_| succeeds) {
-            Some(values) => Reply::Values(values),
-            None if !is_missing => Reply::Unclear,
-            // "Not found" does not say which of the keys is missing.
-            None if batch.kind == BatchKind::ReadMany => Reply::Rejected,
-            None => Reply::Values(vec![None; batch.reads.len()]),
-        };
-        Some((reply, text))
+    // The values in a success have priority, because a text of `missing` can be about one of the keys.
+    match data.and_then(|data| batch::values(&dialect.batches[&batch.kind], batch, data)) {
+        Some(values) => Reply::Values(values),
+        None if data.is_some() && dialect.configured_meaning(Action::Read, status, text).is_none() => Reply::Unclear,
+        // "Not found" does not say which of the keys is missing.
+        None if batch.kind == BatchKind::ReadMany => Reply::Rejected,
+        None => Reply::Values(vec![None; batch.reads.len()]),
     }
 }
 
@@ -317,6 +316,7 @@ fn split_first_word(text: &str) -> (&str, &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::batch::Batch;
     use crate::compat::Quirks;
     use raftbox_programs::compat::Version;
 
@@ -422,6 +422,8 @@ mod tests {
         let [absent, found] = [vec![None, None], vec![None, Some("7".into())]].map(Reply::Values);
         for (protocol, kind, bytes, expected) in [
             (&http(""), BatchKind::ReadAll, "HTTP/1.0 404 X\r\n\r\n", &absent),
+            (&http(""), BatchKind::ReadAll, "HTTP/1.0 200 X\r\n\r\n", &absent),
+            (&http(""), BatchKind::ReadAll, "HTTP/1.0 200 X\r\n\r\nnull\n", &absent),
             (&http(""), BatchKind::ReadMany, "HTTP/1.0 404 X\r\n\r\n", &Reply::Rejected),
             (&http(""), BatchKind::ReadMany, "HTTP/1.0 503 X\r\n\r\n,7", &Reply::Unknown),
             (&http(""), BatchKind::ReadMany, "HTTP/1.0 200 X\r\n\r\n7", &Reply::Unclear),

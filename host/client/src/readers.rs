@@ -14,7 +14,7 @@
 //! restarted server. The module `worker` does the I/O.
 
 use crate::operation::{Action, Operation};
-use crate::workload::PAUSE;
+use crate::workload::{PAUSE, random_key};
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 
 /// After one of this many successful reads, the reader also reads a random key.
@@ -113,7 +113,7 @@ impl Readers {
     pub(crate) fn next_read(&mut self, state: ReadState) -> Operation {
         let key = match self.last_write {
             Some(write) if state != ReadState::WantsRandomKey => write.key,
-            _ => u32::try_from(self.rng.below(self.key_count.into())).expect("it is below a number of 32 bits"),
+            _ => random_key(&mut self.rng, self.key_count),
         };
         Operation { key, action: Action::Read }
     }

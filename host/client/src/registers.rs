@@ -22,7 +22,7 @@ mod conditions;
 
 use crate::operation::{Action, Operation, Reply, excerpt};
 use crate::traps::Traps;
-use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
+use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause, random_key};
 use crate::{Config, reply_heuristics};
 use batches::Batches;
 use raftbox_event::LARGE_VALUES;
@@ -250,15 +250,11 @@ impl Registers {
         self.has_delete && (self.versions.is_none() || is_cold_key(key))
     }
 
-    fn random_key(&mut self) -> u32 {
-        u32::try_from(self.rng.below(self.key_count.into())).expect("it is below a number of 32 bits")
-    }
-
     /// Draws an operation for the time of the faults.
     fn random_operation(&mut self) -> Operation {
         let is_burst = self.burst_operations_left > 0;
         self.burst_operations_left = self.burst_operations_left.saturating_sub(1);
-        let key = if is_burst { self.burst_key } else { self.random_key() };
+        let key = if is_burst { self.burst_key } else { random_key(&mut self.rng, self.key_count) };
         if self.is_held {
             return Operation { key, action: Action::Read };
         }
@@ -596,7 +592,7 @@ impl Generator for Registers {
 
         let starts_burst = self.burst_operations_left == 0 && self.rng.below(BURST_EVERY) == 0;
         if starts_burst {
-            self.burst_key = self.random_key();
+            self.burst_key = random_key(&mut self.rng, self.key_count);
             self.burst_operations_left = BURST_OPERATIONS_PER_WORKER * self.worker_count;
         }
 
@@ -656,10 +652,6 @@ impl Generator for Registers {
 
         self.last_number += 1;
         if is_healed { (self.final_operation(), Some(self.final_steps_done)) } else { (self.random_operation(), None) }
-    }
-
-    fn name_and_argument(&self, operation: Operation) -> (&'static str, Value) {
-        (operation.name(), operation.value())
     }
 
     fn complete(&mut self, operation: Operation, final_step: Option<u32>, reply: &Reply, text: &str) -> Outcome {

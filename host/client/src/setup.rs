@@ -7,7 +7,7 @@
 //! the restart sends those, beside its workload.
 
 use crate::operation::excerpt;
-use crate::operator::{EXIT_REQUEST_FAILED, call_and_print};
+use crate::operator::{EXIT_REQUEST_FAILED, poll_result};
 use crate::place::{self, Parts};
 use crate::rpc::Rpc;
 use crate::{Config, POLL_INTERVAL, RunInfo, report};
@@ -15,42 +15,102 @@ use raftbox_observe::client_line::ClientLine;
 use raftbox_programs::native::{Host, NEVER, Nanos, NativeProcess, SyscallError, SyscallResult};
 use raftbox_scenario::placeholder::{NODES, replace};
 use raftbox_scenario::{Admin, SetupRequest};
+use std::collections::{BTreeSet, VecDeque};
 
 /// The interval at which a client looks for restarts, and repeats a request that has failed after one.
 const RESTART_INTERVAL: Nanos = Nanos::from_millis(250);
 
+/// One request on its way to one server.
+struct Delivery {
+    entry: SetupRequest,
+    server: Host,
+    call: Option<Rpc>,
+}
+
+/// A call that has ended. Its connection is still open.
+struct Attempt {
+    call: Rpc,
+    /// The reply, or the error of the connection.
+    text: String,
+    succeeds: bool,
+    /// The message about a field of `capture` that a successful reply lacks.
+    capture_error: Option<String>,
+}
+
+impl Delivery {
+    fn new(entry: &SetupRequest, server: Host) -> Self {
+        Self { entry: entry.clone(), server, call: None }
+    }
+
+    fn name(&self) -> String {
+        Admin::name(&self.entry.request, std::iter::empty())
+    }
+
+    fn request(&self, run_info: &RunInfo) -> String {
+        let number = run_info.roster.server(self.server.node).number;
+        let [from_one, from_zero] = NODES;
+        replace(&replace(&self.entry.request, from_one, &number.to_string()), from_zero, &(number - 1).to_string())
+    }
+
+    /// Starts or continues a call, and returns `None` if it must wait. All built-in clients get the captured fields.
+    fn poll(
+        &mut self,
+        process: &mut NativeProcess,
+        config: &Config,
+        run_info: &RunInfo,
+    ) -> SyscallResult<Option<Attempt>> {
+        let mut call = match self.call.take() {
+            Some(call) => call,
+            None => Rpc::start(process, config, self.server, &self.request(run_info))?,
+        };
+        let is_member_list = false;
+        let Some((succeeds, text)) = poll_result(&mut call, process, config, is_member_list)? else {
+            self.call = Some(call);
+            return Ok(None);
+        };
+
+        let mut capture_error = None;
+        if succeeds {
+            match place::capture(&self.entry.capture, "", Parts { body: &text, bytes: &call.received }) {
+                Ok(captured) => process.setup_state().capture(call.server, captured),
+                Err(error) => capture_error = Some(error),
+            }
+        }
+        Ok(Some(Attempt { call, text, succeeds, capture_error }))
+    }
+}
+
 /// Sends all requests. Unless one allows retries, it is repeated only while the connection is refused.
 pub(crate) async fn run(process: &mut NativeProcess, config: &Config, run_info: &RunInfo) -> SyscallResult {
     let config = Config { timeout: u64::MAX, ..config.clone() };
-    let mut prepared_servers = Vec::new();
+    let mut deliveries = VecDeque::from_iter(config.setup.iter().flat_map(|entry| first_deliveries(entry, run_info)));
+    let mut prepared_servers = BTreeSet::new();
 
-    for entry in &config.setup {
-        for server in receivers(entry, run_info) {
-            let request = fill_node(entry, server, run_info);
-            let is_member_list = false;
-            loop {
-                // A restart after the first such request is left to the clients.
-                if entry.after_restart && !prepared_servers.contains(&server.node) {
-                    process.setup_state().take_boot(server.node);
-                }
-                let (call, succeeds) = call_and_print(process, &config, server, &request, is_member_list).await?;
-                let may_repeat = call.was_refused() || entry.retry || entry.after_restart;
-                if succeeds && let Err(error) = capture(process, &config, entry, &call) {
-                    process.print(format!("{error}\n").as_bytes())?;
-                    return Err(SyscallError::Exit(EXIT_REQUEST_FAILED));
-                }
-                if succeeds {
-                    break;
-                }
-                if !may_repeat {
-                    return Err(SyscallError::Exit(EXIT_REQUEST_FAILED));
-                }
-                call.close(process);
-                process.yield_to_cluster(process.now() + POLL_INTERVAL).await?;
-            }
-            if entry.after_restart {
-                prepared_servers.push(server.node);
-            }
+    while let Some(delivery) = deliveries.front_mut() {
+        let SetupRequest { retry, after_restart, .. } = delivery.entry;
+        let server = delivery.server.node;
+        // A restart after the first such request is left to the clients.
+        if after_restart && delivery.call.is_none() && !prepared_servers.contains(&server) {
+            process.setup_state().take_boot(server);
+        }
+        let Some(attempt) = delivery.poll(process, &config, run_info)? else {
+            process.yield_to_cluster(NEVER).await?;
+            continue;
+        };
+
+        process.print(format!("{}\n", attempt.text).as_bytes())?;
+        if let Some(error) = attempt.capture_error {
+            process.print(format!("{error}\n").as_bytes())?;
+            return Err(SyscallError::Exit(EXIT_REQUEST_FAILED));
+        }
+        if attempt.succeeds {
+            prepared_servers.extend(after_restart.then_some(server));
+            deliveries.pop_front();
+        } else if attempt.call.was_refused() || retry || after_restart {
+            attempt.call.close(process);
+            process.yield_to_cluster(process.now() + POLL_INTERVAL).await?;
+        } else {
+            return Err(SyscallError::Exit(EXIT_REQUEST_FAILED));
         }
     }
     Ok(())
@@ -61,46 +121,63 @@ fn names(entry: &SetupRequest, server: Host) -> bool {
     entry.servers.is_empty() || entry.servers.iter().any(|name| name.0.program() == server.node)
 }
 
-/// Returns the servers that get a request at the start of the run.
-fn receivers(entry: &SetupRequest, run_info: &RunInfo) -> Vec<Host> {
+/// Returns the deliveries of a request at the start of the run.
+///
+/// A spare machine gets a request with `after_restart` when it starts. The reader of scenarios refuses any other
+/// request that names a server which it cannot reach.
+fn first_deliveries(entry: &SetupRequest, run_info: &RunInfo) -> Vec<Delivery> {
     if entry.servers.is_empty() && !entry.after_restart {
-        return vec![run_info.servers[0]];
+        return vec![Delivery::new(entry, run_info.servers[0])];
     }
     let active_servers = run_info.active_server_indexes().into_iter().map(|index| run_info.servers[index]);
-    active_servers.filter(|server| names(entry, *server)).collect()
-}
-
-fn fill_node(entry: &SetupRequest, server: Host, run_info: &RunInfo) -> String {
-    let number = run_info.roster.server(server.node).number;
-    let [from_one, from_zero] = NODES;
-    replace(&replace(&entry.request, from_one, &number.to_string()), from_zero, &(number - 1).to_string())
-}
-
-/// Shares the fields of a successful reply with all built-in clients.
-fn capture(process: &mut NativeProcess, config: &Config, entry: &SetupRequest, call: &Rpc) -> Result<(), String> {
-    let is_closed = true;
-    let (_, body) = config.protocol.decode(&call.received, is_closed).unwrap_or_default();
-    let captured = place::capture(&entry.capture, "", Parts { body: &body, bytes: &call.received })?;
-    process.setup_state().capture(call.server, captured);
-    Ok(())
+    active_servers.filter(|server| names(entry, *server)).map(|server| Delivery::new(entry, server)).collect()
 }
 
 /// The requests that one server still needs since its restart.
 struct Preparation {
     server: Host,
-    /// The index of the next one in `Config::setup`.
-    next_index: usize,
-    next_call_at: Nanos,
-    call: Option<Rpc>,
-    /// The last error of that request, if the server has replied.
+    deliveries: VecDeque<Delivery>,
+    /// The time of the next call, or the deadline of the current one.
+    next_wakeup: Nanos,
+    /// The last error of the first request, if the server has replied.
     last_refusal: Option<String>,
+}
+
+impl Preparation {
+    /// Sends its requests in order, until it must wait.
+    fn advance(&mut self, process: &mut NativeProcess, config: &Config, run_info: &RunInfo) -> SyscallResult {
+        while let Some(delivery) = self.deliveries.front_mut()
+            && (delivery.call.is_some() || process.now() >= self.next_wakeup)
+        {
+            let Some(Attempt { call, text, succeeds, capture_error }) = delivery.poll(process, config, run_info)?
+            else {
+                self.next_wakeup = delivery.call.as_ref().map_or(NEVER, |call| call.deadline);
+                break;
+            };
+            let has_reply = !call.received.is_empty();
+            call.close(process);
+
+            if let Some(error) = capture_error.or_else(|| (!succeeds).then(|| excerpt(&text))) {
+                self.last_refusal = has_reply.then_some(error);
+                self.next_wakeup = process.now() + RESTART_INTERVAL;
+                break;
+            }
+            // The reply is left out, because it can have a secret.
+            let reply = "after a restart".into();
+            report(process, &ClientLine::Request { name: delivery.name(), succeeds, server: self.server.node, reply })?;
+            self.deliveries.pop_front();
+            self.next_wakeup = process.now();
+            self.last_refusal = None;
+        }
+        Ok(())
+    }
 }
 
 /// Repeats the requests with `after_restart`.
 pub(crate) struct Restarts {
     /// The settings of the setup, which can have another port than the client.
     config: Config,
-    servers: Vec<Host>,
+    /// One for each server. Most have no deliveries.
     preparations: Vec<Preparation>,
 }
 
@@ -108,94 +185,37 @@ impl Restarts {
     pub(crate) fn new(mut config: Config, mut servers: Vec<Host>) -> Self {
         config.setup.retain(|entry| entry.after_restart);
         servers.retain(|server| config.servers.is_empty() || config.servers.contains(&server.node));
-        Self { config, servers, preparations: Vec::new() }
+        let idle = |server| Preparation { server, deliveries: VecDeque::new(), next_wakeup: NEVER, last_refusal: None };
+        Self { config, preparations: servers.into_iter().map(idle).collect() }
     }
 
     pub(crate) fn next_wakeup(&self, now: Nanos) -> Nanos {
-        let times =
-            self.preparations.iter().map(|one| one.call.as_ref().map_or(one.next_call_at, |call| call.deadline));
-        times.fold(NEVER, Nanos::min).min(now + RESTART_INTERVAL)
+        let unfinished = self.preparations.iter().filter(|one| !one.deliveries.is_empty());
+        unfinished.map(|one| one.next_wakeup).fold(now + RESTART_INTERVAL, Nanos::min)
     }
 
     /// Describes each request that a server refuses, because that can be the reason why the cluster does not recover.
     pub(crate) fn refusals(&self) -> impl Iterator<Item = String> {
         self.preparations.iter().filter_map(|one| {
-            let name = self.name_of(one.next_index);
+            let name = one.deliveries.front()?.name();
             Some(format!("s{} refuses {name} of [setup]: {}", one.server.node, one.last_refusal.as_ref()?))
         })
     }
 
-    fn name_of(&self, index: usize) -> String {
-        Admin::name(&self.config.setup[index].request, std::iter::empty())
-    }
-
     /// Starts the calls that are due, and handles the replies that have arrived. It never waits.
     pub(crate) fn advance(&mut self, process: &mut NativeProcess, run_info: &RunInfo) -> SyscallResult {
-        let mut preparations = Vec::new();
-        for &server in &self.servers {
-            let earlier = self.preparations.extract_if(.., |one| one.server.node == server.node).next();
-            if !process.setup_state().take_boot(server.node) {
-                preparations.extend(earlier);
-                continue;
+        for one in &mut self.preparations {
+            let server = one.server;
+            if process.setup_state().take_boot(server.node) {
+                if let Some(call) = one.deliveries.pop_front().and_then(|delivery| delivery.call) {
+                    call.close(process);
+                }
+                let entries = self.config.setup.iter().filter(|entry| names(entry, server));
+                let deliveries = entries.map(|entry| Delivery::new(entry, server)).collect();
+                *one = Preparation { server, deliveries, next_wakeup: process.now(), last_refusal: None };
             }
-            if let Some(call) = earlier.and_then(|one| one.call) {
-                call.close(process);
-            }
-            let next_call_at = process.now();
-            preparations.push(Preparation { server, next_index: 0, next_call_at, call: None, last_refusal: None });
-        }
-
-        for mut preparation in preparations {
-            if !self.advance_one(&mut preparation, process, run_info)? {
-                self.preparations.push(preparation);
-            }
+            one.advance(process, &self.config, run_info)?;
         }
         Ok(())
-    }
-
-    /// Returns whether the server has got all its requests.
-    fn advance_one(
-        &self,
-        one: &mut Preparation,
-        process: &mut NativeProcess,
-        run_info: &RunInfo,
-    ) -> SyscallResult<bool> {
-        while let Some(entry) = self.config.setup.get(one.next_index) {
-            if !names(entry, one.server) {
-                one.next_index += 1;
-                continue;
-            }
-            let mut call = match one.call.take() {
-                Some(call) => call,
-                None if process.now() < one.next_call_at => return Ok(false),
-                None => Rpc::start(process, &self.config, one.server, &fill_node(entry, one.server, run_info))?,
-            };
-            let Some((_, error)) = call.poll_reply(process, &self.config)? else {
-                one.call = Some(call);
-                return Ok(false);
-            };
-
-            let is_member_list = false;
-            let reply = self.config.protocol.decode_for_operator(&call.received, &self.config.dialect, is_member_list);
-            let result = match &reply {
-                Some((true, _)) => capture(process, &self.config, entry, &call),
-                Some((false, text)) => Err(excerpt(text)),
-                None => Err(error),
-            };
-            call.close(process);
-
-            if let Err(error) = result {
-                one.last_refusal = reply.map(|_| error);
-                one.next_call_at = process.now() + RESTART_INTERVAL;
-                return Ok(false);
-            }
-            // The reply is left out, because it can have a secret.
-            let name = self.name_of(one.next_index);
-            let reply = "after a restart".into();
-            report(process, &ClientLine::Request { name, succeeds: true, server: one.server.node, reply })?;
-            one.next_index += 1;
-            one.last_refusal = None;
-        }
-        Ok(true)
     }
 }

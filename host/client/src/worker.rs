@@ -264,20 +264,25 @@ impl Client<'_> {
         let (_, argument) = self.workload.name_and_argument(operation);
         self.print_entry(worker, "invoke", operation, &argument, "")?;
 
-        let usual_timeout = Nanos::new(self.config.timeout);
-        let timeout = match worker.task {
-            Task::Order(order) => order.timeout(usual_timeout),
-            _ => self.workload.timeout(operation, self.is_healed(), usual_timeout),
-        };
-        match worker.task {
-            Task::Order(order) => worker.deadline = now.saturating_add(order.timeout(self.config.worker_timeout())),
-            // The timeout of the attempt has begun with the connection, unless that had a shorter one.
-            Task::Workload | Task::Audit(_) | Task::TryDelete if timeout == usual_timeout => {}
-            _ => worker.deadline = now.saturating_add(timeout).saturating_add(self.config.grace()),
-        }
-
+        let timeout = self.start_timeout(worker, operation, now);
         let unsent = self.encode(worker, operation, timeout);
         Ok(Request { operation, final_step, revision_at_start: self.etcd_revision(), unsent, received: Vec::new() })
+    }
+
+    /// Sets the deadline of a worker's request. Returns the timeout of its operation, which an adapter gets too.
+    fn start_timeout(&mut self, worker: &mut Worker, operation: Operation, now: Nanos) -> Nanos {
+        let usual = Nanos::new(self.config.timeout);
+        if let Task::Order(order) = worker.task {
+            worker.deadline = now.saturating_add(order.timeout(self.config.worker_timeout()));
+            return order.timeout(usual);
+        }
+
+        // The usual timeout has begun with the connection. Only a reader connects with a shorter one.
+        let timeout = self.workload.timeout(operation, self.is_healed(), usual);
+        if timeout != usual || matches!(worker.task, Task::Reader(_)) {
+            worker.deadline = now.saturating_add(timeout).saturating_add(self.config.grace());
+        }
+        timeout
     }
 
     fn encode(&mut self, worker: &Worker, operation: Operation, timeout: Nanos) -> Vec<u8> {

@@ -9,7 +9,7 @@
 
 use crate::operation::{Operation, Reply};
 use raftbox_observe::setup_state::Captured;
-use raftbox_programs::native::{NEVER, Nanos};
+use raftbox_programs::native::{NEVER, Nanos, RandomStream};
 use serde_json::Value;
 
 /// The shortest and the longest usual pause between two operations of a worker.
@@ -51,6 +51,43 @@ pub(crate) struct Pause {
     pub(crate) duration: Nanos,
     /// Whether a *burst* begins: all workers end their pauses at once, so that their operations race.
     pub(crate) starts_burst: bool,
+}
+
+/// The results of one kind of operation on a collection or a lock.
+pub(crate) struct Tally {
+    /// The name of the operation in the history.
+    pub(crate) name: &'static str,
+    pub(crate) ok: u64,
+    pub(crate) total: u64,
+    pub(crate) last_reply: String,
+}
+
+impl Tally {
+    pub(crate) fn new(name: &'static str) -> Self {
+        Self { name, ok: 0, total: 0, last_reply: String::new() }
+    }
+
+    pub(crate) fn record(&mut self, completion: Completion, text: &str) {
+        if completion == Completion::Ok {
+            self.ok += 1;
+        }
+        self.total += 1;
+        text.clone_into(&mut self.last_reply);
+    }
+
+    /// Quotes the last reply, or the client's last error if no such operation has ended.
+    pub(crate) fn quote_last_reply(&self, last_error: &str) -> String {
+        if self.total == 0 { format!("last error: {last_error}") } else { format!("last reply: {}", self.last_reply) }
+    }
+
+    pub(crate) fn summary(&self) -> String {
+        format!("{}: {} ok of {}", self.name, self.ok, self.total)
+    }
+}
+
+/// Draws one of the keys below `key_count`.
+pub(crate) fn random_key(rng: &mut RandomStream, key_count: u32) -> u32 {
+    u32::try_from(rng.below(key_count.into())).expect("it is below a number of 32 bits")
 }
 
 /// A workload for one kind of data, such as registers or a queue.
@@ -110,7 +147,9 @@ pub(crate) trait Generator: Send {
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>);
 
     /// Returns the name and the argument of an operation in the history.
-    fn name_and_argument(&self, operation: Operation) -> (&'static str, Value);
+    fn name_and_argument(&self, operation: Operation) -> (&'static str, Value) {
+        (operation.name(), operation.value())
+    }
 
     /// Records the reply to an operation. `text` is the reply as messages quote it.
     ///

@@ -2,7 +2,7 @@
 
 use crate::Config;
 use crate::operation::{Action, Operation, Reply};
-use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
+use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause, random_key};
 use raftbox_programs::native::{Purpose, RandomStream};
 use serde_json::{Value, json};
 
@@ -46,17 +46,13 @@ impl Generator for PlainRegisters {
             let action = if self.finished < self.keys { Action::Read } else { write };
             return (Operation { key: self.finished % self.keys, action }, Some(self.finished));
         }
-        let key = u32::try_from(self.rng.below(self.keys.into())).expect("it is below a number of 32 bits");
+        let key = random_key(&mut self.rng, self.keys);
         let action = match (self.rng.below(4), self.seen[key as usize]) {
             (0 | 1, _) => Action::Read,
             (2, Some(old)) if self.has_cas => Action::Cas(old, self.value),
             _ => write,
         };
         (Operation { key, action }, None)
-    }
-
-    fn name_and_argument(&self, operation: Operation) -> (&'static str, Value) {
-        (operation.name(), operation.value())
     }
 
     fn complete(&mut self, operation: Operation, last: Option<u32>, reply: &Reply, _: &str) -> Outcome {

@@ -14,7 +14,7 @@ use super::template::fill;
 use crate::batch::Batch;
 use crate::dialect::fill_captured;
 use crate::operation::key_name;
-use crate::place::{Parts, Place, follow};
+use crate::place::{Parts, Place, follow, whole_body};
 use raftbox_observe::setup_state::Captured;
 use raftbox_scenario::placeholder::replace;
 use raftbox_scenario::{BatchKind, BatchRequest, CONDITIONS, ITEMS};
@@ -60,6 +60,11 @@ pub(super) fn values(template: &BatchRequest, batch: Batch, body: &str) -> Optio
             None => body.to_owned(),
         };
         return Some(listed(&keys, &list));
+    }
+
+    // An empty store can have an empty reply, as a missing key can.
+    if batch.kind == BatchKind::ReadAll && whole_body(body).is_none() {
+        return Some(vec![None; keys.len()]);
     }
 
     let Some(answer) = &template.answer else { return values_in_usual_forms(batch.kind, &keys, body) };

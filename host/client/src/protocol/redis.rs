@@ -11,7 +11,7 @@
 //! -MOVED 1 s2\r\n           error
 //! ```
 
-use super::split_first_word;
+use super::{Response, final_meaning, split_first_word};
 use crate::dialect::Dialect;
 use crate::operation::{Action, Reply, excerpt};
 
@@ -25,6 +25,18 @@ enum Frame {
     Array(Vec<Option<String>>),
     /// The first line of an error, or of a frame that the client does not support.
     Error(String),
+}
+
+impl Frame {
+    /// Returns it as JSON, which keeps the position of each nil in an array. Returns `None` for an error.
+    fn to_json(&self) -> Option<String> {
+        match self {
+            Self::Nil => Some("[]".into()),
+            Self::Text(text) => Some(text.clone()),
+            Self::Array(elements) => Some(serde_json::json!(elements).to_string()),
+            Self::Error(_) => None,
+        }
+    }
 }
 
 /// The position of a frame. The client does not support nested arrays.
@@ -59,25 +71,31 @@ fn split_first_argument<'a>(command: &'a str, dialect: &Dialect) -> (&'a str, &'
 
 /// Like [`parse_reply`], but applies the user's rules, and returns only an excerpt of the text.
 pub(super) fn parse_reply_in_dialect(action: Action, bytes: &[u8], dialect: &Dialect) -> Option<(Reply, String)> {
-    let (usual, text) = parse_reply(action, bytes)?;
+    let frame = take_frame(&mut { bytes }, Nesting::TopLevel)?;
+    let data = if let Action::Batch(_) = action { frame.to_json() } else { None };
+    let (usual, text) = usual_meaning(action.for_errors(), frame);
 
     // Redis answers DEL with an integer. A server can answer each command that it does not know with OK.
     let is_default_delete = action == Action::Delete && dialect.delete.is_none();
     let reply = if is_default_delete && usual == Reply::Done && !bytes.starts_with(b":") {
         Reply::Unknown
     } else {
-        dialect.reconsider(action, None, &text, usual)
+        final_meaning(action, usual, Response { status: None, text: &text, data: data.as_deref() }, dialect)
     };
     Some((reply, excerpt(&text)))
 }
 
 /// Returns the usual meaning of a reply and its text, or `None` if it is incomplete.
 pub(super) fn parse_reply(action: Action, mut bytes: &[u8]) -> Option<(Reply, String)> {
-    let value = match take_frame(&mut bytes, Nesting::TopLevel)? {
+    Some(usual_meaning(action, take_frame(&mut bytes, Nesting::TopLevel)?))
+}
+
+fn usual_meaning(action: Action, frame: Frame) -> (Reply, String) {
+    let value = match frame {
         Frame::Nil => None,
         Frame::Text(text) => Some(text),
         Frame::Array(elements) => Some(Vec::from_iter(elements.into_iter().flatten()).join(" ")),
-        Frame::Error(line) => return Some(classify_error(line)),
+        Frame::Error(line) => return classify_error(line),
     };
 
     let text = value.clone().unwrap_or_else(|| "nil".into());
@@ -88,16 +106,7 @@ pub(super) fn parse_reply(action: Action, mut bytes: &[u8]) -> Option<(Reply, St
     } else {
         Reply::Done
     };
-    Some((reply, text))
-}
-
-/// Returns a complete reply as JSON, which keeps the position of each nil in an array.
-pub(super) fn reply_as_json(mut bytes: &[u8]) -> Option<String> {
-    Some(match take_frame(&mut bytes, Nesting::TopLevel)? {
-        Frame::Nil => "[]".into(),
-        Frame::Text(text) | Frame::Error(text) => text,
-        Frame::Array(elements) => serde_json::json!(elements).to_string(),
-    })
+    (reply, text)
 }
 
 /// Returns the meaning of an error and its text. Only a known rejection shows that the command had no effect.

@@ -19,6 +19,7 @@ use super::{Program, Protocol, Workload};
 use crate::Scenario;
 use crate::mistake::{Checked, wrong_key};
 use crate::step::Name;
+use raftbox_event::Standing;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -119,10 +120,25 @@ impl Program {
                 return wrong_key(key("request"), "expected a method and a path, for example \"POST /init\"");
             }
             check_names(&key("servers"), &entry.servers, Machines::Servers(scenario.nodes))?;
+            self.check_receivers(&key("servers"), entry, scenario)?;
             check_names_of_fields(&key("capture"), &entry.capture)?;
             if entry.after_restart && scenario.built_in_clients().next().is_none() {
                 let what = "the built-in client repeats this request; add one, with workload = \"none\" if need be";
                 return wrong_key(key("after_restart"), what);
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that a request of this table can reach each server that it names.
+    fn check_receivers(&self, key: &str, entry: &SetupRequest, scenario: &Scenario) -> Checked {
+        for node in entry.servers.iter().map(|name| name.0.program()) {
+            if !self.servers.is_empty() && !self.servers.iter().any(|name| name.0.program() == node) {
+                return wrong_key(key, format!("`servers` of [setup] lacks S{node}; add it there"));
+            }
+            if !entry.after_restart && scenario.first_standings().any(|first| first == (node, Standing::Spare)) {
+                let fix = "with after_restart = true, it gets the request when it starts";
+                return wrong_key(key, format!("S{node} is a spare machine, which is off during the setup; {fix}"));
             }
         }
         Ok(())

@@ -57,6 +57,21 @@ fn each_mistake_is_named_and_its_correction_is_accepted() {
 }
 
 #[test]
+fn a_request_of_the_setup_must_reach_each_server_that_it_names() {
+    let mistake = |setup: &str, request: &str| {
+        let text = format!(
+            "nodes = 4\nvoters = 3\nprogram.go = '.'\nclient.protocol = 'http'\noperator.add = 'PUT /{{node}}'\n\
+             [setup]\n{setup}\n{LOGIN}{request}"
+        );
+        Scenario::read("a", &text, None).err().map(|mistake| mistake.to_string()).unwrap_or_default()
+    };
+    assert_eq!(mistake("servers = ['S1', 'S2']", "servers = ['S2']"), "");
+    assert!(mistake("servers = ['S1']", "servers = ['S2']").contains("`servers` of [setup] lacks S2"));
+    assert_eq!(mistake("", "servers = ['S4']\nafter_restart = true"), "");
+    assert!(mistake("", "servers = ['S4']").contains("S4 is a spare machine"));
+}
+
+#[test]
 fn most_seeds_of_a_swarm_have_true_clocks_only_with_leases() {
     let seeds_with_true_clocks = |lines: &str| {
         let mut scenario = read(lines).unwrap();
