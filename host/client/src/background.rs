@@ -386,19 +386,10 @@ fn state_as_line(reply: &str) -> String {
 
 /// Returns the period of the requests of `admin`, which is that of the random faults, once its start is known.
 fn admin_window(config: &Config, run_info: &RunInfo) -> Option<Range<Nanos>> {
-    let healed_at = START + run_info.heals_after;
     if config.dialect.quirks.admin_ignores_fault_window {
-        return Some(Nanos::ZERO..healed_at);
+        return Some(Nanos::ZERO..START + run_info.heals_after);
     }
-
-    // The faults can wait for a condition, such as the end of the setup. Their window then counts from that time.
-    let window = &run_info.window;
-    let origin_micros = if window.waits { run_info.roster.faults_began? } else { 0 };
-    let to_time = |micros: u64| START + Nanos::saturating_from_micros(origin_micros + micros).min(run_info.heals_after);
-
-    let is_open_ended = window.until == 0;
-    let end = if is_open_ended { healed_at } else { to_time(window.until) };
-    Some(to_time(window.from)..end)
+    run_info.fault_window()
 }
 
 /// Draws an interval between 0.5 and 1.5 times the mean.

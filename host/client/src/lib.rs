@@ -21,6 +21,7 @@
 //! | `workload`, `registers`, `collections`, `leases` | the choice of operations, and the meaning of their replies |
 //! | `worker`, `readers` | the connections that send them, and those that read at one server each |
 //! | `orders`, `traps` | operations that a scenario asks for, and those that reveal a write applied twice |
+//! | `flood` | thousands of writes outside the history, which make servers take a snapshot |
 //! | `elements`, `lock` | the elements in a reply, and the owners of a lock |
 //! | `operation`, `batch` | operations and the meanings of replies, in any protocol |
 //! | `dialect`, `place` | the user's additions to a protocol, and the places of fields in its replies |
@@ -41,6 +42,7 @@ mod config;
 mod dialect;
 mod elements;
 mod etcd;
+mod flood;
 mod http;
 mod leases;
 mod lock;
@@ -72,6 +74,7 @@ use background::BackgroundRequests;
 use collections::Collections;
 use compat::v0_1_2::PlainRegisters;
 use etcd::Etcd;
+use flood::Flood;
 use leases::Leases;
 use orders::OpenOrder;
 use raftbox_observe::client_line::{ClientLine, REPLIES};
@@ -183,6 +186,7 @@ struct Client<'a> {
     /// The timing of the *readers*: extra workers that only read, at one server each.
     readers: Readers,
     background: BackgroundRequests,
+    flood: Flood,
     /// Repeats requests of the setup after each restart of a server, if it has such.
     restarts: Option<Restarts>,
     /// The extra checks for the protocol of etcd.
@@ -232,6 +236,7 @@ impl<'a> Client<'a> {
             workload: new_workload(&config, &run_info, seed),
             readers: Readers::new(seed, config.readable_keys()),
             restarts: None,
+            flood: Flood::new(&config, &run_info),
             background: BackgroundRequests::new(&config, &run_info, seed, process.now()),
             etcd: if checks_etcd { Some(Etcd::new(&config, &run_info, seed)) } else { None },
             watchdog: config.protocol.is_adapter().then(|| Watchdog::new(process.now())),
@@ -268,6 +273,7 @@ impl<'a> Client<'a> {
                 restarts.advance(self.process, &self.run_info)?;
             }
             self.take_orders(&mut workers)?;
+            self.add_flood_workers(&mut workers);
             self.advance_workers(&mut workers)?;
             workers.retain(|worker| !worker.is_finished());
 
@@ -356,6 +362,16 @@ impl<'a> Client<'a> {
         Ok(())
     }
 
+    /// Adds the workers of the flood when that begins. Their process numbers lie below those of the orders.
+    fn add_flood_workers(&mut self, workers: &mut Vec<Worker>) {
+        let count = self.flood.begin_if_due(self.process.now(), &self.run_info);
+        for number in 0..count {
+            let process = self.run_info.first_number() + FIRST_ORDER_PROCESS - number;
+            let active = self.run_info.active_server_indexes();
+            workers.push(Worker::new(process, active[workers.len() % active.len()], Task::Flood));
+        }
+    }
+
     fn advance_workers(&mut self, workers: &mut [Worker]) -> SyscallResult {
         let mut starts_burst = false;
         for worker in workers.iter_mut() {
@@ -389,7 +405,7 @@ impl<'a> Client<'a> {
 
     /// Returns the time of the earliest timer.
     fn next_wakeup(&self, workers: &[Worker], now: Nanos) -> Nanos {
-        let mut wakeup = self.background.next_wakeup();
+        let mut wakeup = self.background.next_wakeup().min(self.flood.next_wakeup(&self.run_info));
         for worker in workers {
             wakeup = wakeup.min(worker.next_wakeup(now));
         }
@@ -442,6 +458,10 @@ impl<'a> Client<'a> {
     fn finish(&mut self, has_waited: bool) -> SyscallResult {
         let has_workload = self.config.kind != Workload::None;
         if has_workload && let Some(summary) = self.workload.summary() {
+            self.process.print(format!("{summary}\n").as_bytes())?;
+        }
+
+        if let Some(summary) = self.flood.summary() {
             self.process.print(format!("{summary}\n").as_bytes())?;
         }
 

@@ -13,6 +13,7 @@ use raftbox_event::{is_client, is_server};
 use raftbox_observe::roster::Roster;
 use raftbox_programs::native::{Host, Nanos, NativeBoot, RandomStream};
 use raftbox_scenario::Window;
+use std::ops::Range;
 
 /// Without a success for `settle` divided by this, the workers search for a server that answers.
 const SILENCE_DIVISOR: u64 = 4;
@@ -40,6 +41,8 @@ pub(crate) struct RunInfo {
     stretch: u64,
     /// The number of operations that a worker sends without those factors, when the simulator asks for a *rush*.
     pub(crate) rush_operations: u32,
+    /// The number of writes in the run's flood, or 0.
+    pub(crate) flood_size: u32,
     /// Those of the configured `admin` requests that this run sends.
     pub(crate) enabled_admin_requests: Vec<String>,
     /// The membership of each server, and the state of the operator. The client updates it in each turn.
@@ -64,6 +67,7 @@ impl RunInfo {
             slowdown: scenario.client_slowdown.into(),
             stretch: scenario.client_stretch.into(),
             rush_operations: scenario.client_rush,
+            flood_size: scenario.flood,
             enabled_admin_requests: scenario.admin,
             roster: boot.roster,
             has_operator: scenario.operator.is_some(),
@@ -76,6 +80,18 @@ impl RunInfo {
     /// Its first process in the history has this number. Its values and request ids begin after it.
     pub(crate) fn first_number(&self) -> u64 {
         u64::from(self.client.saturating_sub(1)) * NUMBERS_PER_CLIENT
+    }
+
+    /// Returns the period of the random faults, once its start is known.
+    pub(crate) fn fault_window(&self) -> Option<Range<Nanos>> {
+        // The faults can wait for a condition, such as the end of the setup. Their window then counts from that time.
+        let window = &self.window;
+        let origin_micros = if window.waits { self.roster.faults_began? } else { 0 };
+        let to_time = |micros: u64| START + Nanos::saturating_from_micros(origin_micros + micros).min(self.heals_after);
+
+        let is_open_ended = window.until == 0;
+        let end = if is_open_ended { START + self.heals_after } else { to_time(window.until) };
+        Some(to_time(window.from)..end)
     }
 
     /// Returns the time at which a worker's pause ends.

@@ -24,7 +24,7 @@ use crate::operation::{Action, Operation, Reply};
 use crate::orders::OpenOrder;
 use crate::place::{self, Parts};
 use crate::readers::ReadState;
-use crate::workload::Completion;
+use crate::workload::{Completion, PAUSE};
 use crate::{Calls, Client, Config, Protocol, REPLY_BYTES_MAX, describe_errno, report};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
 use raftbox_observe::host_line::MachineLimit;
@@ -78,7 +78,9 @@ pub(crate) enum Task {
     Reader(ReadState),
     /// It sends an [order](super::orders): one operation that the scenario has asked for.
     Order(OpenOrder),
-    /// Its order has ended, so the client drops it.
+    /// It sends the writes of a [flood](super::flood), which are not in the history.
+    Flood,
+    /// Its order or its flood has ended, so the client drops it.
     Finished,
 }
 
@@ -188,6 +190,7 @@ impl Client<'_> {
         match worker.task {
             Task::Order(order) => self.retry_or_finish_order(worker, order, &reply, was_sent, now)?,
             Task::Reader(_) => self.schedule_next_read(worker, read_state, now),
+            Task::Flood => self.continue_flood(worker, &reply, now),
             _ => return Ok(self.schedule_next_operation(worker, &reply, text)),
         }
         Ok(false)
@@ -258,6 +261,7 @@ impl Client<'_> {
                 (Operation { key: unused_key, action: Action::Delete }, None)
             }
             Task::Order(order) => (order.operation(), None),
+            Task::Flood => (self.flood.next_write(), None),
             Task::Reader(state) => (self.workload.widen_read(self.readers.next_read(state)), None),
             Task::Finished => unreachable!("the client drops such a worker"),
         };
@@ -341,6 +345,7 @@ impl Client<'_> {
                 let line = ClientLine::Request { name: DEFAULT_DELETE.into(), succeeds, server, reply: text.into() };
                 return report(self.process, &line);
             }
+            Task::Flood => return Ok(()),
             // Followers may refuse all reads. The workload would take that for a mistake in the user's cluster file.
             Task::Reader(_) | Task::Order(_) if is_failed_read => {
                 return self.print_entry(worker, "fail", operation, &operation.value(), &error_field(text));
@@ -458,6 +463,23 @@ impl Client<'_> {
         Ok(())
     }
 
+    fn continue_flood(&mut self, worker: &mut Worker, reply: &Reply, now: Nanos) {
+        worker.deadline = now;
+        if *reply == Reply::Done {
+            self.flood.record_success();
+        } else {
+            self.disconnect(worker);
+            worker.server_index = self.run_info.next_server_index(worker.server_index);
+            let (_, longest_pause) = PAUSE;
+            worker.deadline = self.run_info.end_of_background_pause(now, longest_pause);
+        }
+
+        if self.flood.is_complete() || worker.deadline >= START + self.run_info.heals_after {
+            self.disconnect(worker);
+            worker.task = Task::Finished;
+        }
+    }
+
     fn schedule_next_read(&mut self, reader: &mut Worker, state: ReadState, now: Nanos) {
         if state == ReadState::NoReply {
             self.disconnect(reader);
@@ -544,7 +566,7 @@ impl Client<'_> {
         value: &Value,
         more_fields: &str,
     ) -> SyscallResult {
-        if worker.task == Task::TryDelete {
+        if matches!(worker.task, Task::TryDelete | Task::Flood) {
             return Ok(());
         }
         let process = worker.process_number;

@@ -42,6 +42,8 @@ pub struct ProgramBoot {
     pub client_stretch: u32,
     /// The number of operations that each of its workers sends at full speed when raftbox wakes it.
     pub client_rush: u32,
+    /// The number of writes in the flood of the first client, or 0.
+    pub flood: u32,
     /// The machine of the operator, which sends the requests that change the members.
     pub operator: Option<NodeId>,
     /// The keys `operator.join` and `operator.member`: the arguments of a joining server, and the template for one
@@ -129,6 +131,7 @@ impl ProgramBoot {
             client_slowdown: scenario.faults.client_slowdown.first().copied().unwrap_or(1),
             client_stretch: scenario.faults.client_stretch.unwrap_or(1),
             client_rush: scenario.faults.client_rush.first().copied().unwrap_or(0),
+            flood: scenario.faults.flood.first().copied().unwrap_or(0),
             operator: scenario.operator_machine(),
             join,
             operated,

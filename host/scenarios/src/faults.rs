@@ -30,6 +30,7 @@
 
 use super::Pace;
 use super::condition::Condition;
+use super::flood::FLOOD_MAX;
 use super::long_fault::{self, Period};
 use super::mistake::{Checked, describe_unknown, wrong_key};
 use super::moves::{MOVES, Move};
@@ -138,6 +139,11 @@ macro_rules! faults {
             /// Default: `false`, or under `chaos`, `true`.
             #[serde(skip_serializing_if = "Not::not")]
             pub write_before_heal: bool,
+            /// Numbers of extra writes, which the built-in client sends at full speed so that the servers take a
+            /// snapshot. Seeds take the numbers in turn. With `swarm`, only those with a long crash or partition do so.
+            /// Default: `[]`, or under `chaos` for servers that take no snapshot otherwise, `[2500, 11000, 2500]`.
+            #[serde(skip_serializing_if = "Vec::is_empty")]
+            pub flood: Vec<u32>,
             /// Whether the run is a *walk*: random large steps, which follow the steps of the file. Only guests can
             /// walk. A walk can have no kind of random fault except `sites`.
             #[serde(skip_serializing_if = "Not::not")]
@@ -656,6 +662,9 @@ impl Faults {
             }
         }
 
+        if let Some(count) = self.flood.iter().find(|count| !(1..=FLOOD_MAX).contains(*count)) {
+            return wrong_key("flood", format!("flood has the number {count}; expected 1 to {FLOOD_MAX}"));
+        }
         if let Some(count) = self.client_rush.iter().find(|count| **count > FACTOR_MAX) {
             return wrong_key("client_rush", format!("client_rush has the number {count}; expected 0 to {FACTOR_MAX}"));
         }

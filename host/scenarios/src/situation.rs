@@ -60,6 +60,9 @@ pub struct Situation {
     /// Replaces `faults.write_before_heal`.
     #[serde(skip_serializing_if = "Not::not")]
     pub write_before_heal: bool,
+    /// The number of `faults.flood`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub flood: Option<u32>,
     /// The only kind that the fault `long` takes, such as `"stall"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub long_kind: Option<String>,
@@ -110,6 +113,7 @@ impl Situation {
             client_stretch: mixed.faults.client_stretch.filter(|factor| *factor > 1),
             client_rush: mixed.faults.client_rush.first().copied().filter(|count| *count > 0),
             write_before_heal: mixed.faults.write_before_heal && scenario.registers_of(1).is_some(),
+            flood: mixed.faults.flood.first().copied(),
             survive: Some(mixed.disk.survive).filter(|survive| *survive != scenario.disk.survive),
             // A seed changes no key of the operator except `gives_up`.
             gives_up: mixed.operator != scenario.operator,
@@ -127,6 +131,7 @@ impl Situation {
         faults.client_stretch = self.client_stretch;
         faults.client_rush = Vec::from_iter(self.client_rush);
         faults.write_before_heal = self.write_before_heal;
+        faults.flood = Vec::from_iter(self.flood);
         for kind in FaultKind::ALL.iter().filter(|kind| !self.has(**kind)) {
             faults.leave_out(*kind);
         }

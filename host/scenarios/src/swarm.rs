@@ -22,6 +22,7 @@
 //! A *move* is a prepared sequence of faults for programs. A *dense* seed has several times as many faults as usual.
 
 use crate::faults::LongFault;
+use crate::flood::choose_flood;
 use crate::moves::{EACH_LEADS, Move};
 use crate::{FaultKind, FaultTrait, Network, Scenario, Setting};
 use raftbox_abi::hash;
@@ -60,7 +61,7 @@ const VARIED_MOVE_SEEDS: [u64; 3] = [2, 5, 7];
 const MOVE_SEED_PERIOD: u64 = 8;
 /// Some faults belong to the seeds with certain remainders modulo this period, so that a short search has them. It has
 /// no common factor with [`MOVE_SEED_PERIOD`], so these seeds come evenly from those with and without moves.
-const RESERVED_SEED_PERIOD: u64 = 11;
+pub(crate) const RESERVED_SEED_PERIOD: u64 = 11;
 /// The remainder of the seeds with the fault `long`. They leave out the other kinds, which would end its situation.
 const LONG_FAULT_SEED: u64 = 6;
 /// The remainders of the seeds that can have the fault `lookup_fails`.
@@ -140,6 +141,7 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     keep_clocks_true_for_leases(&mut mixed, seed);
     remove_impossible_moves(&mut mixed);
     mixed.faults.long = choose_long_fault(scenario, seed);
+    choose_flood(&mut mixed, seed);
     let densities = std::mem::take(&mut mixed.faults.density);
     if scenario.faults.swarm {
         vary_faults(&mut mixed, &densities, seed);
@@ -398,7 +400,8 @@ fn keep_moves_in_some_seeds(mixed: &mut Scenario, has_operator: bool, seed: u64)
         return true;
     }
 
-    let keeps_last_move = swarm_draw(seed, Purpose::Moves, 0).happens(ENDS_WITH_EACH_LEADING);
+    let has_flood = !mixed.faults.flood.is_empty();
+    let keeps_last_move = has_flood || swarm_draw(seed, Purpose::Moves, 0).happens(ENDS_WITH_EACH_LEADING);
     moves.only.retain(|name| keeps_last_move && name == EACH_LEADS.name);
     if moves.only.is_empty() {
         mixed.faults.moves = None;
@@ -433,7 +436,12 @@ fn make_room_for_moves(mixed: &mut Scenario, seed: u64) {
 
 /// Leaves out the other kinds of faults, except for the move that can follow them.
 fn make_room_for_long_fault(mixed: &mut Scenario) {
-    for kind in FaultKind::ALL.iter().filter(|kind| !matches!(kind, FaultKind::Long | FaultKind::Moves)) {
+    // After a flood, a restart loads the server's own snapshot. But it would end a long crash.
+    let is_partition = mixed.faults.long.as_ref().and_then(LongFault::kind) == Some(FaultKind::Partition);
+    let keeps_crashes = is_partition && !mixed.faults.flood.is_empty();
+    let stays =
+        |kind| matches!(kind, FaultKind::Long | FaultKind::Moves) || (kind == FaultKind::Crash && keeps_crashes);
+    for kind in FaultKind::ALL.iter().filter(|kind| !stays(**kind)) {
         mixed.faults.leave_out(*kind);
     }
     use_slowest_client(mixed);
@@ -556,6 +564,7 @@ pub fn describe_mix(scenario: &Scenario, seed: u64) -> String {
     if scenario.faults.swarm && mixed.faults.write_before_heal && scenario.registers_of(1).is_some() {
         phrases.push("write_before_heal".to_owned());
     }
+    phrases.extend(mixed.faults.flood.iter().map(|count| format!("flood {count}")));
     if scenario.voters.is_none()
         && let Some(voters) = mixed.voters
     {

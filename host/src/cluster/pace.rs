@@ -20,6 +20,9 @@
 //! The probes also count the turns that the servers' own timers begin. If those would make a seed too costly, the pace
 //! gets a shorter length for the faults.
 //!
+//! If raftbox cannot ask the servers for a snapshot, another probe shows whether they take one by themselves. If they do
+//! not, some seeds get a flood of writes.
+//!
 //! If the user fixes the pace with its key, one probe still runs. It shows which faults the servers can have.
 
 mod probe;
@@ -35,6 +38,7 @@ use raftbox_event::{Event, Micros, Standing};
 use raftbox_observe::facts::{Change, RaftFact};
 use raftbox_observe::members::NodeSet;
 use raftbox_programs::Questions;
+use raftbox_scenario::flood::FLOOD_SIZES;
 use raftbox_scenario::step::When;
 use raftbox_scenario::{FaultKind, Faults, OwnFile, Pace, Scenario};
 use raftbox_toolchain::memo::Memo;
@@ -206,7 +210,19 @@ pub(super) fn fit(
         adopt_measured_pace(built, file, &paces, formed_late_at, median(idle_rates), scenario_for, notes)?;
     }
     built.election_setting = Some(election_setting(abilities.tap.as_deref()));
+    if findings.lacks_snapshots {
+        add_floods(built, file);
+    }
     abilities.fit(&mut built.scenario, file)
+}
+
+/// Gives some seeds a flood of writes, unless the user or a kept file has decided about that.
+fn add_floods(Built { scenario, changes, .. }: &mut Built, file: OwnFile<'_>) {
+    const KEY: &str = "faults.flood";
+    let is_decided = file.has(KEY) || changes.set.iter().any(|(path, _)| path == KEY) || changes.kept.is_some();
+    if !is_decided && scenario.faults.swarm && scenario.allows_a_long_fault() && scenario.can_flood() {
+        scenario.faults.flood = FLOOD_SIZES.into();
+    }
 }
 
 /// Whether raftbox may shorten the faults to this length. It must not if the user has chosen their time, or if a run

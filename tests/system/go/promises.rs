@@ -234,3 +234,15 @@ fn a_go_adapter_has_transactions_leases_and_subscriptions() {
 fn a_rust_adapter_has_transactions_leases_and_subscriptions() {
     test_adapter("rust", "rust-adapter");
 }
+
+#[test]
+fn a_flood_reaches_its_size_despite_crashes_and_stays_out_of_the_history() {
+    let client = format!("{KEYS}{BATCHES}");
+    expect_with(
+        "--seed 0 --events --twice --set faults.flood=[150]",
+        "none",
+        &client,
+        0,
+        "flood: 150 of 150 writes ok",
+    );
+}

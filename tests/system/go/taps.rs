@@ -207,3 +207,18 @@ fn a_candidate_of_hashicorp_raft_is_a_pre_candidate_only_if_it_asks_for_pre_vote
     assert!(code == 0 && first_election.contains(" pre-candidate term="), "{first_election}");
     assert!(transfers.contains(" candidate term=") && !transfers.contains(" pre-candidate term="), "{transfers}");
 }
+
+#[test]
+fn chaos_floods_only_the_servers_that_take_no_snapshot() {
+    crate::tools::needs_go();
+    for (folder, keys, has_flood) in
+        [("ready", "", true), ("ready", "faults.flood = []", false), ("taps/etcd-raft", "", false)]
+    {
+        // These servers propose their own entries, and refuse the client. Only the mix of the seed matters here.
+        let source = in_checkout(&format!("tests/programs/{folder}"));
+        let program = format!("program = {{ go = {source:?}, args = ['-id={{node}}'] }}");
+        let file = format!("nodes = 3\nprofile = 'chaos'\n{program}\nclient.protocol = 'http'\n{keys}");
+        let (said, _) = crate::tools::on_cluster(&file, "cluster c.toml --seed=17");
+        assert_eq!(said.contains("flood 2500"), has_flood, "{folder} {keys}\n{said}");
+    }
+}

@@ -32,7 +32,7 @@ impl Scenario {
     }
 
     /// Returns the program of a client, if that is the built-in one.
-    fn built_in_program_of(&self, client: ClientId) -> Option<&Program> {
+    pub(crate) fn built_in_program_of(&self, client: ClientId) -> Option<&Program> {
         let program = self.possible_programs(Endpoint::Client(client).program()).next()?;
         self.built_in_clients().find(|built_in| std::ptr::eq(*built_in, program))
     }

@@ -225,6 +225,15 @@ impl Scenario {
             unused.add("faults.moves", "moves wait for commits, so they need a table [client]");
         }
 
+        if !self.faults.flood.is_empty() && !self.can_flood() {
+            let needs = "the built-in client for http or redis, with several registers and without `stale_reads`";
+            unused.add("faults.flood", &format!("`flood` needs {needs}"));
+        }
+
+        if !self.faults.flood.is_empty() && self.faults.swarm && self.faults.is_off(FaultKind::Long) {
+            unused.add("faults.flood", "with `swarm`, `flood` needs the fault `long`");
+        }
+
         if self.faults.write_before_heal && self.registers_of(1).is_none() {
             unused.add("faults.write_before_heal", "`write_before_heal` needs the built-in client, with registers");
         }

@@ -22,7 +22,7 @@ use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
 use raftbox_event::{Cause, Effect, Event, Micros, NodeId, is_server, printable};
 use raftbox_observe::Observed;
-use raftbox_observe::facts::{self, RaftNodes};
+use raftbox_observe::facts::{self, Change, RaftFact, RaftNodes};
 use raftbox_observe::host_line::HostLine;
 use raftbox_observe::logs::Logs;
 use raftbox_observe::members::NodeSet;
@@ -44,6 +44,9 @@ const REIGN: Micros = 500_000;
 const LONG_REIGN: Micros = 15_000_000;
 /// The times from the first election to the crash in further attempts, if no facts show the voters.
 const BLIND_REIGNS: [Micros; 4] = [2_000_000, 8_000_000, 32_000_000, JOIN_PATIENCE];
+
+/// The time in which servers with a low threshold take a snapshot. The client writes about as much as in a seed.
+const SNAPSHOT_PATIENCE: Micros = 10_000_000;
 
 /// The smallest Raft group that still has a majority after one crash.
 pub(super) const FAULT_TOLERANT_VOTERS: u32 = 3;
@@ -109,6 +112,8 @@ pub(super) struct Findings {
     pub(super) non_voters: Vec<NodeId>,
     /// The time at which a probe has stopped waiting for them.
     pub(super) waited: Micros,
+    /// Whether the servers take no snapshot under the usual load, and raftbox cannot ask for one.
+    pub(super) lacks_snapshots: bool,
 }
 
 /// Names each loop that never waits, as soon as a probe meets it. Such a loop can make the probes take minutes.
@@ -156,6 +161,10 @@ struct Probe {
     missing_voters: Option<NodeSet>,
     /// The time at which `missing_voters` last changed.
     grown_at: Micros,
+    /// The highest index of a snapshot with which a server has started before the crash.
+    first_snapshot: u64,
+    /// The index of the snapshot with which the crashed server has restarted.
+    restart_snapshot: Option<u64>,
     now: Micros,
 }
 
@@ -164,6 +173,14 @@ impl Probe {
         self.abilities.observe(observed.event);
         if matches!(observed.event, Event::Cause(Cause::Crash { .. })) {
             self.crashed_at.get_or_insert(observed.at);
+        }
+
+        if let Some((_, RaftFact { change: Change::Start(start), .. })) = RaftFact::of(observed.event) {
+            if self.crashed_at.is_some() {
+                self.restart_snapshot.get_or_insert(start.snapshot);
+            } else {
+                self.first_snapshot = self.first_snapshot.max(start.snapshot);
+            }
         }
 
         if self.first_elected_at.is_some()
@@ -237,7 +254,21 @@ impl Prober<'_, '_> {
                 break;
             }
         }
+        if let Some(Succession::Measured { abilities, .. }) = findings.successions.first() {
+            let may_need_flood = abilities.has_facts && !abilities.can_snapshot && self.built.scenario.can_flood();
+            findings.lacks_snapshots = may_need_flood && self.restarts_without_snapshot()?;
+        }
         Ok(findings)
+    }
+
+    /// Whether the leader has no new snapshot after some time of work. Only its restart shows that, because a tap does
+    /// not see the snapshots that the user's code takes.
+    fn restarts_without_snapshot(&mut self) -> Result<bool, Error> {
+        let mut scenario = probe_scenario(&self.built.scenario, SNAPSHOT_PATIENCE)?;
+        scenario.step.push(Step { when: When::Then(Span(0)), act: Act::Restart(Target::Crashed, None) });
+        let is_late = |probe: &Probe| probe.crashed_at.is_some_and(|crashed_at| probe.now >= crashed_at + PATIENCE);
+        let probe = self.run(scenario, 0, |probe| probe.restart_snapshot.is_some() || is_late(probe))?;
+        Ok(probe.restart_snapshot.is_some_and(|index| index <= probe.first_snapshot))
     }
 
     fn measure_seed(&mut self, seed: u64, findings: &mut Findings) -> Result<Succession, Error> {

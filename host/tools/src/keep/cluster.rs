@@ -300,6 +300,7 @@ impl Keeper<'_, '_, '_, '_> {
             client_slowdown: self.scenario.faults.client_slowdown.iter().max().copied(),
             client_rush: None,
             write_before_heal: false,
+            flood: None,
             long_kind: None,
             long_at_leader: None,
             long_lasts: None,

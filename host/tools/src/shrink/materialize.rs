@@ -75,7 +75,7 @@ fn remove_expectations(scenario: &mut Scenario) {
 
 /// Returns the keys of `[faults]` that steps cannot replace.
 fn remaining_faults(scenario: &Scenario, delay: Micros) -> Faults {
-    let Faults { from, until, core, sites, budget, client_slowdown, client_stretch, client_rush, .. } =
+    let Faults { from, until, core, sites, budget, client_slowdown, client_stretch, client_rush, flood, .. } =
         scenario.faults.clone();
     // The step `replace` reads this key, so it stays if the scenario can have such a step.
     let unsafe_replace = scenario.faults.unsafe_replace && scenario.has_large_steps();
@@ -96,6 +96,7 @@ fn remaining_faults(scenario: &Scenario, delay: Micros) -> Faults {
         client_slowdown,
         client_stretch,
         client_rush,
+        flood,
         write_before_heal: scenario.faults.write_before_heal && scenario.registers_of(1).is_some(),
         ..Faults::default()
     }
