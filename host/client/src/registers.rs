@@ -8,8 +8,8 @@
 //!   a snapshot, and a new leader gets writes at once.
 //!
 //! With *versions*, a CAS names the version that a read has returned with the old value. Each value is written once, so
-//! the history can still have the value. `batches` adds the operations on several keys, and `conditions` those that also
-//! compare them.
+//! the history can still have the value. `batches` adds the operations on several keys, and `conditions`
+//! those that also compare them.
 //!
 //! When the cluster has healed, each [`FinalStep`] must succeed in turn.
 //!

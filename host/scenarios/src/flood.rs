@@ -32,7 +32,7 @@ const FAULT_INTERVALS_MIN: u64 = 4;
 impl Scenario {
     /// Whether its first client can send a flood, which writes a key outside the history.
     ///
-    /// The client of etcd must know each revision. With stale reads, each server would have to catch up in a fixed time.
+    /// The client of etcd must know each revision. With stale reads, each server must catch up in a fixed time.
     #[must_use]
     pub fn can_flood(&self) -> bool {
         let has_templates = |protocol| matches!(protocol, Some(Protocol::Http | Protocol::Redis));

@@ -20,8 +20,8 @@
 //! The probes also count the turns that the servers' own timers begin. If those would make a seed too costly, the pace
 //! gets a shorter length for the faults.
 //!
-//! If raftbox cannot ask the servers for a snapshot, another probe shows whether they take one by themselves. If they do
-//! not, some seeds get a flood of writes.
+//! If raftbox cannot ask the servers for a snapshot, another probe shows whether they take one by themselves. If they
+//! do not, some seeds get a flood of writes.
 //!
 //! If the user fixes the pace with its key, one probe still runs. It shows which faults the servers can have.
 

@@ -210,7 +210,7 @@ fn a_candidate_of_hashicorp_raft_is_a_pre_candidate_only_if_it_asks_for_pre_vote
 
 #[test]
 fn chaos_floods_only_the_servers_that_take_no_snapshot() {
-    crate::tools::needs_go();
+    needs_go();
     for (folder, keys, has_flood) in
         [("ready", "", true), ("ready", "faults.flood = []", false), ("taps/etcd-raft", "", false)]
     {
@@ -218,7 +218,7 @@ fn chaos_floods_only_the_servers_that_take_no_snapshot() {
         let source = in_checkout(&format!("tests/programs/{folder}"));
         let program = format!("program = {{ go = {source:?}, args = ['-id={{node}}'] }}");
         let file = format!("nodes = 3\nprofile = 'chaos'\n{program}\nclient.protocol = 'http'\n{keys}");
-        let (said, _) = crate::tools::on_cluster(&file, "cluster c.toml --seed=17");
+        let (said, _) = on_cluster(&file, "cluster c.toml --seed=17");
         assert_eq!(said.contains("flood 2500"), has_flood, "{folder} {keys}\n{said}");
     }
 }
