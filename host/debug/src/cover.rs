@@ -24,6 +24,7 @@ use crate::sources::{SourceFile, Sources};
 use points::{OwnLine, Point};
 use raftbox_programs::Workspace;
 use raftbox_programs::probes::{FunctionProbes, Inspector, Probe, ProbeCall, Reply};
+use raftbox_sim::stacks::SocketWrite;
 use raftbox_toolchain::debug::DebugBuild;
 use raftbox_tools::hunt::ledger::short_hash;
 use raftbox_tools::search::{FiredProbes, Probes};
@@ -59,7 +60,7 @@ impl Inspector for Hits {
         Reply::Continue
     }
 
-    fn note_send(&self, _process: u32, _bytes: &[u8]) {}
+    fn note_send(&self, _process: u32, _thread: u32, _write: SocketWrite) {}
 }
 
 /// The hits of some programs, each by the hash of its build, for the ledger of their search.

@@ -6,23 +6,27 @@
 //! | file | contents |
 //! |---|---|
 //! | `wire` | the messages on the two streams |
+//! | `conventions` | the editor's way to write lines and paths |
 //! | `view` | the threads, frames and variables of one moment |
 
+mod conventions;
 mod view;
 mod wire;
 
 use crate::error::{Error, Result};
 use crate::expression::Expression;
 use crate::moment::Moment;
-use crate::moments::MomentName;
+use crate::moments::{MomentName, Resolved};
 use crate::questions::{Focus, SourceLine, VisitFilter};
 use crate::session::Session;
 use crate::stepping::{Direction, Motion};
+use conventions::Conventions;
 use raftbox_event::units::seconds;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, Write};
+use std::iter;
 use view::{RUNNING_THREAD, View};
 use wire::{Connection, Request};
 
@@ -37,18 +41,21 @@ pub type Open<'a> = &'a mut dyn FnMut(Option<&str>) -> std::result::Result<(Sess
 pub fn serve(open: Open<'_>, input: &mut dyn BufRead, output: &mut dyn Write) -> io::Result<()> {
     let mut connection = Connection::new(input, output);
     let mut debugger: Option<Debugger> = None;
+    let mut conventions = Conventions::default();
 
     while let Some(request) = connection.receive()? {
         let mut events = Vec::new();
         let result = match (request.command.as_str(), &mut debugger) {
-            ("initialize", _) => Ok(capabilities()),
+            ("initialize", _) => {
+                conventions = Conventions::of(&request.arguments);
+                Ok(capabilities())
+            }
             ("disconnect" | "terminate", _) => {
                 connection.respond(&request, Ok(Value::Null))?;
                 return connection.send_event("terminated", &json!({}));
             }
-            ("launch" | "attach", _) => open(request.arguments["cwd"].as_str()).map(|(session, notes)| {
-                debugger = Some(Debugger::new(session));
-                events.extend([("output", json!({ "output": notes })), ("initialized", json!({}))]);
+            ("launch" | "attach", _) => launch(open, &request, conventions.clone(), &mut events).map(|launched| {
+                debugger = Some(launched);
                 Value::Null
             }),
             (_, Some(debugger)) => debugger.answer(&request, &mut events).map_err(|error| error.to_string()),
@@ -61,6 +68,25 @@ pub fn serve(open: Open<'_>, input: &mut dyn BufRead, output: &mut dyn Write) ->
         }
     }
     Ok(())
+}
+
+/// Opens the run at its failure.
+fn launch(
+    open: Open<'_>,
+    request: &Request,
+    mut conventions: Conventions,
+    events: &mut Vec<Event>,
+) -> std::result::Result<Debugger, String> {
+    let folder = request.arguments["cwd"].as_str().map(|text| conventions.path_from_editor(text));
+    if let Some(folder) = &folder {
+        conventions.set_folder(folder);
+    }
+
+    let (session, mut notes) = open(folder.as_deref())?;
+    let Resolved { moment, note } = session.resolve(MomentName::Failure).map_err(|error| error.to_string())?;
+    notes.extend(note.map(|note| format!("note: {note}\n")));
+    events.extend([("output", json!({ "output": notes })), ("initialized", json!({}))]);
+    Ok(Debugger { session, conventions, moment, view: None, line_stops: BTreeMap::new(), data_stops: Vec::new() })
 }
 
 fn capabilities() -> Value {
@@ -87,6 +113,7 @@ struct WatchedValue {
 
 struct Debugger {
     session: Session,
+    conventions: Conventions,
     moment: Moment,
     /// The state at that moment, once the editor has asked for it.
     view: Option<View>,
@@ -97,38 +124,35 @@ struct Debugger {
 }
 
 impl Debugger {
-    fn new(session: Session) -> Self {
-        let moment = session.resolve(MomentName::Failure).unwrap_or(session.last_moment());
-        Self { session, moment, view: None, line_stops: BTreeMap::new(), data_stops: Vec::new() }
-    }
-
     fn answer(&mut self, request: &Request, events: &mut Vec<Event>) -> Result<Value> {
         let arguments = &request.arguments;
         let number = |name: &str| arguments[name].as_u64().and_then(|number| usize::try_from(number).ok());
         let text = |name: &str| arguments[name].as_str().unwrap_or_default();
+        let thread = number("threadId").unwrap_or(RUNNING_THREAD);
 
         let (moment, reason) = match request.command.as_str() {
             "setBreakpoints" => return Ok(self.set_breakpoints(arguments)),
             "setDataBreakpoints" => return Ok(self.set_data_breakpoints(arguments)),
             "setExceptionBreakpoints" => return Ok(json!({})),
             "threads" => return Ok(self.view()?.threads()),
-            "stackTrace" => return self.view()?.stack_trace(number("threadId").unwrap_or(RUNNING_THREAD)),
+            "stackTrace" => {
+                let conventions = self.conventions.clone();
+                return self.view()?.stack_trace(thread, &conventions);
+            }
             "scopes" => return self.view()?.scopes(number("frameId").unwrap_or(0)),
             "variables" => return self.view()?.variables(number("variablesReference").unwrap_or(0)),
             "evaluate" => return self.view()?.evaluate(text("expression"), number("frameId")),
             "dataBreakpointInfo" => {
-                let watched =
-                    self.view()?.watched_value(text("name"), number("variablesReference"), number("frameId"))?;
-                let id = json!(watched).to_string();
-                return Ok(json!({ "dataId": id, "description": watched.expression, "accessTypes": ["write"] }));
+                let watched = self.view()?.watched_value(text("name"), number("variablesReference"), number("frameId"));
+                return Ok(describe_watched_value(watched));
             }
 
             "configurationDone" => (self.moment, "entry"),
             "pause" => (self.moment, "pause"),
-            "next" => (self.step(Motion::Over, Direction::Forward), "step"),
-            "stepIn" => (self.step(Motion::Into, Direction::Forward), "step"),
-            "stepOut" => (self.step(Motion::Out, Direction::Forward), "step"),
-            "stepBack" => (self.step(Motion::Over, Direction::Backward), "step"),
+            "next" => (self.step(thread, Motion::Over, Direction::Forward)?, "step"),
+            "stepIn" => (self.step(thread, Motion::Into, Direction::Forward)?, "step"),
+            "stepOut" => (self.step(thread, Motion::Out, Direction::Forward)?, "step"),
+            "stepBack" => (self.step(thread, Motion::Over, Direction::Backward)?, "step"),
             "continue" => self.next_stop(Direction::Forward),
             "reverseContinue" => self.next_stop(Direction::Backward),
             other => return Err(Error::Question(format!("raftbox does not support the request `{other}`"))),
@@ -157,9 +181,14 @@ impl Debugger {
         json!({ "reason": reason, "description": description, "threadId": RUNNING_THREAD, "allThreadsStopped": true })
     }
 
-    /// Returns the moment after a step. If the goroutine or thread has no further line, the moment stays the same.
-    fn step(&self, motion: Motion, direction: Direction) -> Moment {
-        self.session.step(self.moment, motion, direction).unwrap_or(self.moment)
+    /// Returns the moment after a step of a goroutine or thread. If that has no further line, the moment stays the same.
+    fn step(&mut self, thread: usize, motion: Motion, direction: Direction) -> Result<Moment> {
+        let from = if thread == RUNNING_THREAD { self.moment } else { self.view()?.moment_of_thread(thread)? };
+
+        // The line at which a thread waits has begun earlier, and some of its calls can have returned since.
+        let step = |from: &Moment| self.session.step(*from, motion, direction);
+        let is_ahead = |stop: &Moment| direction == Direction::Backward || *stop > self.moment;
+        Ok(iter::successors(step(&from), step).find(is_ahead).unwrap_or(self.moment))
     }
 
     /// Returns the nearest moment at which a breakpoint stops, or else an end of the run, with the reason for that
@@ -178,16 +207,23 @@ impl Debugger {
     }
 
     fn set_breakpoints(&mut self, arguments: &Value) -> Value {
-        let file = arguments["source"]["path"].as_str().unwrap_or_default();
+        // The debugger usually knows a file by its real path, and the editor by the one that the user has opened.
+        let path = self.conventions.path_from_editor(arguments["source"]["path"].as_str().unwrap_or_default());
+        let file = match std::fs::canonicalize(&path) {
+            Ok(real_path) if self.session.find_file(&path).is_err() => real_path.to_string_lossy().into_owned(),
+            _ => path,
+        };
+
         let find_stops = |breakpoint: &Value| {
             let line = breakpoint["line"].as_u64().and_then(|line| line.try_into().ok()).unwrap_or(0);
+            let line = self.conventions.line_from_editor(line);
             let condition = breakpoint["condition"].as_str().filter(|text| !text.trim().is_empty());
             let filter =
                 VisitFilter { condition: condition.map(Expression::parse).transpose()?, ..VisitFilter::default() };
-            self.session.breakpoint_moments(&SourceLine { file: file.into(), line }, &filter)
+            self.session.breakpoint_moments(&SourceLine { file: file.clone(), line }, &filter)
         };
         let (stops, body) = resolve_breakpoints(arguments, &find_stops);
-        self.line_stops.insert(file.into(), stops);
+        self.line_stops.insert(file, stops);
         body
     }
 
@@ -195,13 +231,24 @@ impl Debugger {
         let find_stops = |breakpoint: &Value| {
             let watched: WatchedValue = serde_json::from_str(breakpoint["dataId"].as_str().unwrap_or_default())
                 .map_err(|_| Error::Question("this data breakpoint is from another debugger".into()))?;
-            let moment = self.session.resolve(MomentName::Position(watched.moment))?;
+            let moment = self.session.resolve(MomentName::Position(watched.moment))?.moment;
             let focus = Focus { task: Some(watched.task), frame: Some(watched.frame), ..Focus::default() };
             self.session.change_moments(moment, &Expression::parse(&watched.expression)?, focus)
         };
         let (stops, body) = resolve_breakpoints(arguments, &find_stops);
         self.data_stops = stops;
         body
+    }
+}
+
+/// Returns the body of the response to `dataBreakpointInfo`. A value that cannot be watched gets no ID, but a reason.
+fn describe_watched_value(watched: Result<WatchedValue>) -> Value {
+    match watched {
+        Ok(watched) => {
+            let id = json!(watched).to_string();
+            json!({ "dataId": id, "description": watched.expression, "accessTypes": ["write"] })
+        }
+        Err(reason) => json!({ "dataId": null, "description": reason.to_string() }),
     }
 }
 

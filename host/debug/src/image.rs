@@ -40,6 +40,8 @@ pub(crate) struct Image {
     pub(crate) dwarf: Dwarf,
     /// The offset of a goroutine's number in `runtime.g`.
     pub(crate) goid_offset: u64,
+    /// That of the number of the goroutine that has started it.
+    pub(crate) parent_goid_offset: Option<u64>,
     /// The address of the call behind each return address of Go so far.
     call_addresses: Mutex<BTreeMap<u64, Option<u64>>>,
     go_symbols: OnceLock<Option<GoSymbols>>,
@@ -73,12 +75,16 @@ impl Image {
             code,
             dwarf,
             goid_offset: 0,
+            parent_goid_offset: None,
             call_addresses: Mutex::default(),
             go_symbols: OnceLock::new(),
             map_trials: Mutex::default(),
         };
         if image.language() == Language::Go {
-            let offset = image.goroutine_type().and_then(|goroutine| Some(goroutine.field("goid")?.offset));
+            let goroutine = image.goroutine_type();
+            let [offset, parent_offset] =
+                ["goid", "parentGoid"].map(|name| Some(goroutine.as_ref()?.field(name)?.offset));
+            image.parent_goid_offset = parent_offset;
             image.goid_offset =
                 offset.ok_or_else(|| Error::Unable("the debugger does not fit this Go's runtime".into()))?;
         }

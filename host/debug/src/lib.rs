@@ -17,8 +17,8 @@
 //! |---|---|
 //! | `code`, `dwarf` | the functions of a module, and the tables that describe them |
 //! | `sources`, `declarations` | the source files |
-//! | `placement`, `image` | choose and insert the probes |
-//! | `moment`, `heap`, `tracker`, `replay`, `trace` | follow the probes of a replay |
+//! | `hooks`, `placement`, `image` | choose and insert the probes |
+//! | `moment`, `heap`, `tracker`, `replay`, `origins`, `trace` | follow the probes of a replay |
 //! | `value`, `expression`, `lifetime`, `stack` | read a paused process |
 //! | [`answer`] | the results of questions |
 //! | `session`, `moments`, `stepping` | a run that is ready for questions, and ways to name its moments |
@@ -35,10 +35,12 @@ mod dwarf;
 mod error;
 mod expression;
 mod heap;
+mod hooks;
 mod image;
 mod lifetime;
 mod moment;
 mod moments;
+mod origins;
 mod placement;
 mod questions;
 mod replay;
@@ -54,7 +56,7 @@ pub use code::Language;
 pub use error::Error;
 pub use expression::Expression;
 pub use moment::Moment;
-pub use moments::MomentName;
+pub use moments::{MomentName, Resolved};
 pub use questions::{Focus, SourceLine, VisitFilter};
 pub use replay::{ClusterRun, MachineCode, RunTest, Subject, TestRuns, compare_tests};
 pub use session::{Compile, Session};

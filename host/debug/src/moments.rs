@@ -7,15 +7,19 @@
 //! ```text
 //! event                            its moment
 //! e120  cause: a packet arrives    the first statement of that turn
-//! e121  effect: a line is printed  the last statement before it
-//! e122  effect: a packet is sent   the statement that wrote its data to the socket
+//! e121  effect: a line is printed  the last statement of the goroutine that printed it
+//! e122  effect: a packet is sent   the statement that passed its data to the socket, or to a library
 //! ```
+//!
+//! `origins` finds those statements. If it does not know one, the nearest statement stands in, with a note.
 
+use crate::code::Language;
 use crate::error::{Error, Result};
 use crate::moment::Moment;
 use crate::replay::{ClusterRun, Subject};
 use crate::session::Session;
-use raftbox_event::{Cause, Effect, Endpoint, Event, EventNumber, MessageName, NodeId};
+use raftbox_event::datagram::Packet;
+use raftbox_event::{Cause, Effect, Endpoint, Event, EventNumber, MessageName, NodeId, names};
 use raftbox_sim::simulation::RecordedStep;
 use std::str::FromStr;
 
@@ -45,23 +49,44 @@ impl FromStr for MomentName {
     }
 }
 
+/// The moment that a name leads to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Resolved {
+    /// The moment.
+    pub moment: Moment,
+    /// A note for the user, if the moment only stands in for one that raftbox does not know.
+    pub note: Option<String>,
+}
+
+impl Resolved {
+    fn exact(moment: Moment) -> Self {
+        Self { moment, note: None }
+    }
+}
+
 impl Session {
     /// Returns the moment with a name.
     ///
     /// # Errors
     /// If the run has no such moment.
-    pub fn resolve(&self, name: MomentName) -> Result<Moment> {
+    pub fn resolve(&self, name: MomentName) -> Result<Resolved> {
         let last = self.trace.last();
         match (name, &*self.subject) {
-            (MomentName::Position(moment), _) if (Moment(1)..=last).contains(&moment) => Ok(moment),
+            (MomentName::Position(moment), _) if (Moment(1)..=last).contains(&moment) => Ok(Resolved::exact(moment)),
             (MomentName::Position(moment), _) => {
                 Err(Error::Question(format!("there is no {moment}; the run has @1 to {last}")))
             }
             (MomentName::Event(number), _) => self.moment_of_event(number),
             (MomentName::Failure, Subject::Cluster(run)) => {
-                Ok(run.failure.and_then(|event| self.moment_of_event(event).ok()).unwrap_or(last))
+                let Some(event) = run.failure else { return Ok(Resolved::exact(last)) };
+                Ok(self.moment_of_event(event).unwrap_or_else(|reason| Resolved {
+                    moment: last,
+                    note: Some(format!("{reason}. This is only the last line of the run")),
+                }))
             }
-            (MomentName::Failure, Subject::Test(_)) => Ok(self.trace.failures.first().copied().unwrap_or(last)),
+            (MomentName::Failure, Subject::Test(_)) => {
+                Ok(Resolved::exact(self.trace.failures.first().copied().unwrap_or(last)))
+            }
         }
     }
 
@@ -90,9 +115,9 @@ impl Session {
     ///
     /// A client without probes prints an answer when the reply arrives. Such an event leads to the server's write of
     /// that reply.
-    fn moment_of_event(&self, event: u64) -> Result<Moment> {
-        if let Some(moment) = self.trace.sends.get(&event) {
-            return Ok(*moment);
+    fn moment_of_event(&self, event: u64) -> Result<Resolved> {
+        if let Some(origins) = self.trace.origins.get(&event) {
+            return Ok(self.first_origin(event, origins));
         }
         let step = self.step_with(event)?;
         let node = Event::Cause(step.cause.clone()).node();
@@ -113,7 +138,7 @@ impl Session {
         if let Some(panic) = self.trace.failures.iter().find(is_in_step)
             && step.numbered_effects().any(is_exit)
         {
-            return Ok(*panic);
+            return Ok(Resolved::exact(*panic));
         }
 
         let stretches = self.trace.stretches.iter().enumerate();
@@ -121,12 +146,37 @@ impl Session {
         if event == step.first.get()
             && let Some((_, stretch)) = of_node.clone().find(|(_, stretch)| stretch.turn == event)
         {
-            return Ok(stretch.first);
+            return Ok(Resolved::exact(stretch.first));
         }
         let (index, _) = of_node
             .rfind(|(_, stretch)| stretch.event < Some(event))
             .ok_or_else(|| Error::Question(format!("no line with probes has run on that machine before e{event}")))?;
-        Ok(Moment(*self.trace.numbers_of(index).end()))
+        let moment = Moment(*self.trace.numbers_of(index).end());
+
+        // In Rust, only the packets of programs have origins. Any other effect belongs to the last statement.
+        let language = self.statement(moment).0.language();
+        let is_packet = |(number, effect): (EventNumber, &Event<'_>)| {
+            number.get() == event && matches!(effect, Event::Effect(Effect::Sent { .. }))
+        };
+        let lacks_origin =
+            language == Language::Go || (!self.cluster_run()?.has_guests() && step.numbered_effects().any(is_packet));
+        let doubt = if event == step.first.get() {
+            Some(format!("the turn of e{event} runs no line with probes"))
+        } else {
+            lacks_origin.then(|| format!("raftbox does not know the {} behind e{event}", language.task_word()))
+        };
+        let note = doubt.map(|doubt| format!("{doubt}. This is only the last line that its machine ran before"));
+        Ok(Resolved { moment, note })
+    }
+
+    /// Returns the first of the origins of an effect. A packet has several if it carries the data of several tasks.
+    fn first_origin(&self, event: u64, origins: &[Moment]) -> Resolved {
+        let note = (origins.len() > 1).then(|| {
+            let word = self.statement(origins[0]).0.language().task_word();
+            let moments = names(origins.iter().map(Moment::to_string));
+            format!("the packet of e{event} has data of several {word}s, from {moments}. This is only the first")
+        });
+        Resolved { moment: origins[0], note }
     }
 
     fn has_probes(&self, node: Option<NodeId>) -> bool {
@@ -134,25 +184,28 @@ impl Session {
     }
 
     /// Returns the moment in which the data of a message was written to its socket.
-    fn moment_of_send(&self, message: MessageName) -> Result<Moment> {
-        let is_its_send = |(_, event): (_, Event<'_>)| match event {
-            Event::Effect(Effect::Sent { message: sent, .. }) => sent == message,
-            _ => false,
-        };
-        let event = self.cluster_run()?.file.events().position(is_its_send).unwrap_or(usize::MAX) as u64;
+    fn moment_of_send(&self, message: MessageName) -> Result<Resolved> {
+        let run = self.cluster_run()?;
+        let send = (0..).zip(run.file.events()).find_map(|(number, (_, event))| match event {
+            Event::Effect(Effect::Sent { message: sent, bytes, .. }) if sent == message => Some((number, bytes)),
+            _ => None,
+        });
+        let (event, bytes) = send.ok_or_else(|| Error::Question(format!("no event of this run sends {message}")))?;
 
-        // A guest, a Raft written for raftbox, sends a message at once. A program's packet leaves when the turn ends.
-        if self.cluster_run()?.has_guests() && self.has_probes(Some(message.from.program())) {
-            return self.moment_of_event(event);
+        if !self.has_probes(Some(message.from.program())) {
+            let kind = if matches!(message.from, Endpoint::Client(_)) { "client" } else { "server" };
+            let sender = message.from;
+            return Err(Error::Question(format!(
+                "the {kind} {sender} has sent {message} in e{event}, and it has no probes"
+            )));
         }
-        self.trace.sends.get(&event).copied().ok_or_else(|| {
-            Error::Question(match message.from {
-                Endpoint::Client(_) if !self.has_probes(Some(message.from.program())) => {
-                    format!("the client {} has sent {message} in e{event}, and it has no probes", message.from)
-                }
-                _ => format!("{message} has no data from its program: the machine has sent it by itself, in e{event}"),
-            })
-        })
+        // A guest, a Raft written for raftbox, sends no packets of TCP or UDP.
+        if !run.has_guests() && Packet::read(bytes).is_none_or(|packet| packet.bytes.is_empty()) {
+            return Err(Error::Question(format!(
+                "{message} has no data from its program: the machine has sent it by itself, in e{event}"
+            )));
+        }
+        self.moment_of_event(event)
     }
 
     /// Finds the message whose arrival has begun the turn of a moment, and returns the moment in which its sender wrote
@@ -160,10 +213,11 @@ impl Session {
     ///
     /// # Errors
     /// If no message from a program with probes has begun that turn.
-    pub fn sender(&self, name: MomentName) -> Result<Moment> {
-        let event = match name {
-            MomentName::Event(event) => event,
-            _ => self.trace.stretch(self.resolve(name)?).turn,
+    pub fn sender(&self, name: MomentName) -> Result<Resolved> {
+        // The account describes the turn of the violating event, which need not be the turn of its moment.
+        let event = match (name, self.cluster_run()?.failure) {
+            (MomentName::Event(event), _) | (MomentName::Failure, Some(event)) => event,
+            _ => self.trace.stretch(self.resolve(name)?.moment).turn,
         };
         let step = self.step_with(event)?;
         if let Cause::Deliver { message, .. } = step.cause {

@@ -14,6 +14,7 @@
 //! | `Deallocation` | at the start of the function that frees a block | the address | |
 //! | `Failure` | in `testing`, and in the handler of panics | | |
 //! | `TaskPoll`, `TaskPause`, `TaskDrop` | in tokio | the address of the task | |
+//! | `Hook` | at the start of some functions of Go's libraries | | as for `Entry` |
 //!
 //! The first two operands in Go are always the stack pointer and the goroutine.
 
@@ -23,6 +24,7 @@ use crate::dwarf::lines::Row;
 use crate::dwarf::scopes::Function;
 use crate::dwarf::{Dwarf, EntryId};
 use crate::error::Result;
+use crate::hooks::Hook;
 use crate::sources::{SourceFile, Sources};
 use raftbox_programs::probes::{FunctionProbes, Operand, Probe};
 use serde::{Deserialize, Serialize};
@@ -49,6 +51,7 @@ pub(crate) enum Site {
     TaskPoll(EntryId),
     TaskPause,
     TaskDrop,
+    Hook(Hook),
 }
 
 /// An instruction at which some code of one source line begins.
@@ -185,7 +188,11 @@ impl<'a> Placement<'a> {
                 probes.at_entry = Some(self.add_site(Site::TaskPoll(*cell), task));
                 probes.at_exit = Some(self.add_site(Site::TaskPause, &[]));
             }
-            _ => return,
+            name => {
+                let Some(hook) = Hook::of_function(name) else { return };
+                let operands = [STACK_POINTER, GOROUTINE, Operand::Local(RESUME_POINT)];
+                probes.at_entry = Some(self.add_site(Site::Hook(hook), &operands));
+            }
         }
         self.probes.insert(number, probes);
     }

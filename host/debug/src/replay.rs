@@ -22,6 +22,7 @@ use raftbox_programs::probes::{Guide, Inspector, Preemptions, ProbeCall, Reply};
 use raftbox_sim::engine::Engine;
 use raftbox_sim::engine::wasmtime::{Compiled, GuestProbe, TakeProbe, Wasmtime};
 use raftbox_sim::simulation::{RecordedStep, world_for_events};
+use raftbox_sim::stacks::SocketWrite;
 use raftbox_sim::world::World;
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::run_file::RunFile;
@@ -129,8 +130,8 @@ impl<O: Observer> Inspector for ProgramInspector<O> {
         self.tracker.with(|tracker| tracker.take_probe(call))
     }
 
-    fn note_send(&self, process: u32, bytes: &[u8]) {
-        self.tracker.with(|tracker| tracker.note_send(process, bytes));
+    fn note_send(&self, process: u32, thread: u32, write: SocketWrite) {
+        self.tracker.with(|tracker| tracker.note_send(process, thread, write));
     }
 }
 

@@ -12,20 +12,21 @@
 //! stretches   S1 at 5 ms     S2 at 7 ms
 //! ```
 
+use crate::hooks::Hook;
+use crate::image::Image;
 use crate::moment::Moment;
+use crate::origins::Origins;
 use crate::tracker::{Observer, ProcessState, Visit};
-use raftbox_event::datagram::Packet;
-use raftbox_event::{Effect, Event, Micros, NodeId};
+use raftbox_event::{Cause, Event, Micros, NodeId};
 use raftbox_programs::probes::ProbeCall;
 use raftbox_sim::simulation::RecordedStep;
+use raftbox_sim::stacks::SocketWrite;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 /// The most moments of a trace. Each takes 8 bytes.
 pub(crate) const MOMENTS_MAX: u32 = 50_000_000;
-/// The number of a server's latest writes to sockets among which the origin of a packet is searched.
-const WRITES_KEPT: usize = 1_024;
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Point {
@@ -63,8 +64,8 @@ pub(crate) struct Trace {
     pub(crate) stretches: Vec<Stretch>,
     /// The processes that have moments.
     pub(crate) processes: BTreeMap<u32, Process>,
-    /// For each event that sends data, the moment in which its program wrote that data.
-    pub(crate) sends: BTreeMap<u64, Moment>,
+    /// For each effect whose tasks are known, the last moment of each of them that led to it. See [`Origins`].
+    pub(crate) origins: BTreeMap<u64, Vec<Moment>>,
     /// The statements in which a test of Go fails, or a thread of Rust panics.
     pub(crate) failures: Vec<Moment>,
     /// Whether the run goes on beyond [`MOMENTS_MAX`].
@@ -128,10 +129,14 @@ pub(crate) struct Recorder {
     pub(crate) trace: Trace,
     /// The input that has begun the current turn, in a cluster.
     cause: Option<TurnCause>,
-    /// The latest moment of each process.
-    latest: BTreeMap<u32, Moment>,
-    /// The latest writes to sockets of each node, each with its moment.
-    writes: BTreeMap<NodeId, VecDeque<(Moment, Vec<u8>)>>,
+    origins_by_machine: BTreeMap<NodeId, Origins>,
+}
+
+impl Recorder {
+    /// Returns the tasks of the machine that runs now. A test has none.
+    fn origins(&mut self) -> Option<&mut Origins> {
+        Some(self.origins_by_machine.entry(self.cause?.node?).or_default())
+    }
 }
 
 impl Observer for Recorder {
@@ -147,7 +152,9 @@ impl Observer for Recorder {
             begins_line: visit.begins_line,
             begins_call: visit.begins_call,
         });
-        self.latest.insert(call.process, visit.moment);
+        if let Some(origins) = self.origins() {
+            origins.visit(visit, call, state);
+        }
 
         let previous = self.trace.stretches.last();
         let mut stretch =
@@ -177,35 +184,35 @@ impl Observer for Recorder {
         self.trace.failures.push(moment);
     }
 
-    fn sent(&mut self, process: u32, bytes: &[u8]) {
-        let Some(node) = self.cause.and_then(|cause| cause.node) else { return };
-        let Some(moment) = self.latest.get(&process) else { return };
-        let writes = self.writes.entry(node).or_default();
-        writes.push_front((*moment, bytes.to_vec()));
-        writes.truncate(WRITES_KEPT);
+    fn sent(&mut self, process: u32, thread: u32, write: SocketWrite, state: &ProcessState) {
+        if let Some(origins) = self.origins() {
+            origins.write(process, thread, write, state);
+        }
+    }
+
+    fn hook(&mut self, hook: Hook, call: &ProbeCall<'_>, image: &Image, state: &ProcessState) {
+        if let Some(origins) = self.origins() {
+            origins.hook(hook, call, image, state);
+        }
+    }
+
+    fn dropped_task(&mut self, process: u32, address: u64) {
+        if let Some(origins) = self.origins() {
+            origins.drop_async_task(process, address);
+        }
     }
 
     fn begin_step(&mut self, step: &RecordedStep<'_>) {
         let node = Event::Cause(step.cause.clone()).node();
         self.cause = Some(TurnCause { time: step.at, event: step.first.get(), node });
+        if let (Cause::Boot { .. }, Some(node)) = (&step.cause, node) {
+            self.origins_by_machine.remove(&node);
+        }
     }
 
-    /// Finds the write behind each packet of a step. A packet leaves at the end of a turn or in a later one, so this
-    /// compares its bytes with the recent writes.
     fn end_step(&mut self, step: &RecordedStep<'_>) {
-        for (number, event) in step.numbered_effects() {
-            let Event::Effect(Effect::Sent { message, bytes, .. }) = event else { continue };
-            let Some(data) = Packet::read(bytes).map(|packet| packet.bytes).filter(|data| !data.is_empty()) else {
-                continue;
-            };
-
-            // A packet can have several whole writes, or a part of one.
-            let is_origin = |written: &[u8]| data.starts_with(written) || memchr::memmem::find(written, data).is_some();
-            let mut writes = self.writes.get(&message.from.program()).into_iter().flatten();
-            if let Some((moment, _)) = writes.find(|(_, written)| !written.is_empty() && is_origin(written)) {
-                self.trace.sends.insert(number.get(), *moment);
-            }
-        }
+        let found = self.origins().map(|origins| origins.end_step(step));
+        self.trace.origins.extend(found.unwrap_or_default());
     }
 
     fn is_done(&self) -> bool {

@@ -20,12 +20,14 @@ use crate::code::Language;
 use crate::dwarf::EntryId;
 use crate::dwarf::location::little_endian;
 use crate::heap::Heap;
+use crate::hooks::Hook;
 use crate::image::Image;
 use crate::moment::Moment;
 use crate::placement::Site;
 use raftbox_event::{Cause, Event, NodeId};
 use raftbox_programs::probes::{MORE_LOCALS, ProbeCall, Reply};
 use raftbox_sim::simulation::RecordedStep;
+use raftbox_sim::stacks::SocketWrite;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
@@ -80,6 +82,7 @@ impl ProcessState {
 /// A moment, as the tracker has seen it.
 pub(crate) struct Visit {
     pub(crate) moment: Moment,
+    pub(crate) language: Language,
     pub(crate) site: u32,
     /// The number of calls with probes in its task, without inlined ones.
     pub(crate) depth: usize,
@@ -115,8 +118,14 @@ pub(crate) trait Observer: Send + 'static {
     /// Notes that a test fails or a thread panics in the statement of this moment.
     fn failed(&mut self, _moment: Moment) {}
 
-    /// Notes that a process writes to a socket.
-    fn sent(&mut self, _process: u32, _bytes: &[u8]) {}
+    /// Notes that a thread of a process writes to a socket.
+    fn sent(&mut self, _process: u32, _thread: u32, _write: SocketWrite, _state: &ProcessState) {}
+
+    /// Notes a new call of a function with a hook.
+    fn hook(&mut self, _hook: Hook, _call: &ProbeCall<'_>, _image: &Image, _state: &ProcessState) {}
+
+    /// Notes that tokio frees the task with this address.
+    fn dropped_task(&mut self, _process: u32, _address: u64) {}
 
     /// Notes that a step of a cluster begins, or that it has ended.
     fn begin_step(&mut self, _step: &RecordedStep<'_>) {}
@@ -176,8 +185,8 @@ impl<O: Observer> Tracker<O> {
         process
     }
 
-    pub(crate) fn note_send(&mut self, process: u32, bytes: &[u8]) {
-        self.observer.sent(process, bytes);
+    pub(crate) fn note_send(&mut self, process: u32, thread: u32, write: SocketWrite) {
+        self.observer.sent(process, thread, write, &self.processes[process as usize]);
     }
 
     pub(crate) fn take_probe(&mut self, call: &ProbeCall<'_>) -> Reply {
@@ -254,7 +263,17 @@ fn track_probe(
             state.polled.insert(thread, address);
         }
         Site::TaskPause => _ = state.polled.remove(&thread),
-        Site::TaskDrop => _ = state.async_tasks.remove(&call.operands[0]),
+        Site::TaskDrop => {
+            let [address, ..] = call.operands;
+            state.async_tasks.remove(&address);
+            observer.dropped_task(call.process, address);
+        }
+        Site::Hook(hook) => {
+            let [_, _, resume_point] = call.operands;
+            if resume_point == 0 {
+                observer.hook(*hook, call, image, state);
+            }
+        }
 
         // A goroutine that only pauses leaves its functions too, with the registers of the scheduler.
         Site::Exit if matches!(call.operands, [_, _, is_pausing] if is_pausing != 0) => {
@@ -312,7 +331,14 @@ fn track_calls(
             let begins_call = calls.last().is_none_or(|own| own.first.is_none());
             let begins_line =
                 calls.last_mut().is_none_or(|own| own.record_statement(*latest, call.number, position, image));
-            return Some(Visit { moment: *latest, site: call.number, depth, begins_line, begins_call });
+            return Some(Visit {
+                moment: *latest,
+                language: image.language(),
+                site: call.number,
+                depth,
+                begins_line,
+                begins_call,
+            });
         }
         _ => {}
     }

@@ -34,7 +34,7 @@ impl fmt::Display for Frame {
 pub struct Stack {
     /// The calls.
     pub frames: Vec<Frame>,
-    /// Whether these are the calls of an earlier moment in the turn, because the event's own stack has no source lines.
+    /// Whether these are the calls of an earlier moment, because the event's own stack has no source lines.
     /// For example, a handler passes a reply to a library, which sends it after the handler has returned.
     pub is_earlier: bool,
 }
@@ -78,6 +78,25 @@ pub enum FileRead {
     Listing(String),
 }
 
+/// The last actions of the goroutine or thread that ends a program, as far as they were recorded.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LastActions {
+    /// The event of the first line of its last output.
+    pub line: Option<EventNumber>,
+    /// The event of the first packet of the last message that it has sent.
+    pub request: Option<EventNumber>,
+    /// Whether it is a goroutine.
+    pub is_goroutine: bool,
+}
+
+impl LastActions {
+    /// Returns `goroutine` or `thread`.
+    #[must_use]
+    pub fn task_word(&self) -> &'static str {
+        if self.is_goroutine { "goroutine" } else { "thread" }
+    }
+}
+
 /// The stacks in some events of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Sources {
@@ -89,6 +108,8 @@ pub struct Sources {
     pub sent_before: BTreeMap<EventNumber, EventNumber>,
     /// The goroutines or threads that are blocked after the turn of a cause, by the number of that cause.
     pub waiters: BTreeMap<EventNumber, Vec<Waiter>>,
+    /// The last actions before each exit, by its event.
+    pub last_actions: BTreeMap<EventNumber, LastActions>,
     /// The attempts to read files, in order, from the start of the run to the last turn whose stacks were requested.
     /// Each has the number of the cause that began its turn, and the machine that read.
     pub reads: Vec<(EventNumber, NodeId, FileRead)>,

@@ -10,6 +10,7 @@ pub use crate::rewrite::origins::path_of;
 pub use crate::rewrite::probes::{FunctionProbes, MORE_LOCALS, Operand, Probe, insert};
 
 use crate::nanos::Nanos;
+use raftbox_sim::stacks::SocketWrite;
 use std::sync::Arc;
 
 /// Receives the calls of the probes in all processes of one program.
@@ -20,8 +21,8 @@ pub trait Inspector: Send + Sync {
     /// Takes the call of a probe.
     fn probe(&self, call: &ProbeCall<'_>) -> Reply;
 
-    /// Notes that a process writes bytes to a socket.
-    fn note_send(&self, process: u32, bytes: &[u8]);
+    /// Notes that a thread of a process writes to a socket.
+    fn note_send(&self, process: u32, thread: u32, write: SocketWrite);
 }
 
 /// One call of a probe.

@@ -12,26 +12,39 @@
 //! fsync(file)         Direct    2  a sync                     has the stack of the third call
 //!                               3  a packet leaves            has the stack of the call with its bytes
 //! ```
+//!
+//! | file | contents |
+//! |---|---|
+//! | `socket_writes` | the writes whose bytes a packet carries |
+//! | `tasks` | the goroutine or thread for which a library writes |
+//! | `look_back` | the earlier steps that must be recorded for that |
+
+mod look_back;
+mod socket_writes;
+mod tasks;
+
+pub use socket_writes::{SocketWrite, SocketWrites, StreamPosition};
 
 use crate::engine::{Abort, Engine};
 use crate::simulation::{RecordedStep, world_for_events};
 use crate::world::turn::Turn;
 use raftbox_event::datagram::Packet;
-use raftbox_event::{Effect, Event, EventNumber, Micros};
+use raftbox_event::{Cause, Effect, Event, EventNumber, Micros, NodeId};
 use raftbox_observe::source::{FileRead, Frame, Sources, Stack, Waiter};
 use raftbox_scenario::plan::Header;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use tasks::Tasks;
 
 /// The events that a call can have caused.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CallKind {
     /// The events up to the next call.
     Direct,
-    /// The packets with these bytes, which leave at the end of the turn.
-    Send(Vec<u8>),
+    /// The packets with these bytes, which leave at the end of the turn or later.
+    Send(SocketWrite),
     /// The end of the program.
     Exit,
     /// No event. It is a call into a library, which can send or write later, in another goroutine or thread.
@@ -40,15 +53,21 @@ pub enum CallKind {
     Wake(Vec<u32>),
 }
 
+/// A goroutine or a thread.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct TaskId {
+    /// The address of the goroutine, in Go.
+    goroutine: Option<u64>,
+    /// The number of the thread, in Rust.
+    thread: u32,
+}
+
 /// A call from a node to the host.
 struct Call {
     /// The number of events in the step before it.
     events_before: usize,
     kind: CallKind,
-    /// The address of its goroutine, in Go.
-    goroutine: Option<u64>,
-    /// The number of its thread, in Rust.
-    thread: u32,
+    task: TaskId,
     frames: Vec<Frame>,
 }
 
@@ -56,6 +75,7 @@ struct Call {
 #[derive(Clone, Default)]
 pub struct Stacks {
     are_wanted: Arc<AtomicBool>,
+    has_wanted_event: Arc<AtomicBool>,
     calls: Arc<Mutex<Vec<Call>>>,
     /// The goroutines or threads that are blocked after the step, if they are wanted.
     waiters: Arc<Mutex<Option<Vec<Waiter>>>>,
@@ -92,26 +112,32 @@ impl Stacks {
 
     /// Whether the current step has a wanted event.
     #[must_use]
+    pub fn has_wanted_event(&self) -> bool {
+        self.has_wanted_event.load(Ordering::Relaxed)
+    }
+
+    /// Whether the current step has a wanted event, or can have led to one.
+    #[must_use]
     pub fn are_wanted(&self) -> bool {
         self.are_wanted.load(Ordering::Relaxed)
     }
 
     /// Adds a call. `events_before` is the number of events that its step has had so far.
     pub fn add(&self, events_before: usize, kind: CallKind, goroutine: Option<u64>, frames: Vec<Frame>) {
-        self.calls().push(Call { events_before, kind, goroutine, thread: 0, frames });
+        self.calls().push(Call { events_before, kind, task: TaskId { goroutine, thread: 0 }, frames });
     }
 
     /// Notes the thread of the last call.
     pub fn note_thread(&self, thread: u32) {
         if let Some(call) = self.calls().last_mut() {
-            call.thread = thread;
+            call.task.thread = thread;
         }
     }
 
-    /// Notes that the last call writes these bytes to a socket.
-    pub fn note_send(&self, bytes: &[u8]) {
+    /// Notes that the last call writes to a socket.
+    pub fn note_send(&self, write: SocketWrite) {
         if let Some(call) = self.calls().last_mut() {
-            call.kind = CallKind::Send(bytes.to_vec());
+            call.kind = CallKind::Send(write);
         }
     }
 
@@ -132,59 +158,96 @@ impl Stacks {
     /// # Errors
     /// If the engine failed.
     pub fn find<E: Engine<Turn>>(&self, engine: Rc<E>, wanted: &Wanted<'_>) -> Result<Found, Abort> {
-        let Wanted { header, events, numbers: wanted } = wanted;
+        let Wanted { header, events, numbers } = wanted;
+        let has_programs = header.plan.scenario.has_programs();
+        let earlier_turns = if has_programs { look_back::earlier_turns(wanted) } else { BTreeSet::new() };
         let mut world = world_for_events(engine, header, events())?;
+        let mut tasks_by_machine = BTreeMap::<NodeId, Tasks>::new();
         let mut found = Sources::default();
-        let steps = RecordedStep::all(events()).take_while(|step| wanted.last() >= Some(&step.first));
-        for RecordedStep { first, at, cause, effects } in steps {
-            // The cause has the index 0 in its step, and its effects follow.
-            let number_of = |index: usize| EventNumber::new(first.get() + index as u64);
-            let wanted_indexes =
-                Vec::from_iter((1..=effects.len()).filter(|index| wanted.contains(&number_of(*index))));
-            self.are_wanted.store(!wanted_indexes.is_empty(), Ordering::Relaxed);
-            *self.waiters() = if wanted.contains(&first) { Some(Vec::new()) } else { None };
 
-            let repeated = world.apply(at, &cause)?;
-            let is_same = repeated.ends().len() == effects.len() + 1
-                && (1..).zip(&effects).all(|(index, effect)| repeated.event(index) == *effect);
+        for step in RecordedStep::all(events()).take_while(|step| numbers.last() >= Some(&step.first)) {
+            let has_wanted_event = step.numbered_effects().any(|(number, _)| numbers.contains(&number));
+            self.has_wanted_event.store(has_wanted_event, Ordering::Relaxed);
+            self.are_wanted.store(has_wanted_event || earlier_turns.contains(&step.first), Ordering::Relaxed);
+            *self.waiters() = if numbers.contains(&step.first) { Some(Vec::new()) } else { None };
+
+            // The cause has the index 0 in its step, and its effects follow.
+            let repeated = world.apply(step.at, &step.cause)?;
+            let is_same = repeated.ends().len() == step.effects.len() + 1
+                && (1..).zip(&step.effects).all(|(index, effect)| repeated.event(index) == *effect);
             if !is_same {
                 return Ok(None);
             }
 
-            let all_calls = std::mem::take(&mut *self.calls());
-            let has_programs = header.plan.scenario.has_programs();
-            for index in wanted_indexes {
-                let Some(calls) = calls_up_to(&all_calls, index, &effects[index - 1], has_programs) else { continue };
-                if let Some(stack) = stack(calls) {
-                    found.stacks.insert(number_of(index), stack);
-                }
-                if let Some(Call { events_before, kind: CallKind::Send(_), .. }) = calls.last() {
-                    found.sent_before.insert(number_of(index), number_of(*events_before));
+            let calls = std::mem::take(&mut *self.calls());
+            for (index, (number, event)) in (1..).zip(step.numbered_effects()) {
+                let is_packet = has_programs && matches!(event, Event::Effect(Effect::Sent { .. }));
+                if numbers.contains(&number) && !is_packet {
+                    found.stacks.extend(calls_up_to(&calls, index, event).and_then(stack).map(|stack| (number, stack)));
                 }
             }
+            found.waiters.extend(self.waiters().take().map(|waiters| (step.first, waiters)));
 
-            found.waiters.extend(self.waiters().take().map(|waiters| (first, waiters)));
-            if let Some(node) = Event::Cause(cause).node() {
-                found.reads.extend(self.reads().drain(..).map(|read| (first, node, read)));
+            let Some(node) = Event::Cause(step.cause.clone()).node() else { continue };
+            found.reads.extend(self.reads().drain(..).map(|read| (step.first, node, read)));
+            if matches!(step.cause, Cause::Boot { .. }) {
+                tasks_by_machine.remove(&node);
+            }
+            let tasks = tasks_by_machine.entry(node).or_default();
+            if has_programs && self.are_wanted() {
+                follow_tasks(tasks, &step, &calls, numbers, &mut found);
+            } else {
+                tasks.skip_turn();
             }
         }
         Ok(Some(found))
     }
 }
 
-/// Returns the calls of a step up to the one that has caused an event. `index` is the index of that event in the step.
-fn calls_up_to<'a>(calls: &'a [Call], index: usize, event: &Event<'_>, has_programs: bool) -> Option<&'a [Call]> {
-    let calls = &calls[..calls.partition_point(|call| call.events_before <= index)];
-    let has_caused_event = |call: &Call| match (event, &call.kind) {
-        (Event::Effect(Effect::Sent { bytes, .. }), kind) if has_programs => {
-            let data = Packet::read(bytes).map(|packet| packet.bytes).unwrap_or_default();
-            // A packet can have the start of one write, or several whole ones.
-            matches!(kind, CallKind::Send(sent) if !data.is_empty() && (sent.starts_with(data) || data.starts_with(sent)))
+/// Passes a step of a program to its tasks. Adds the stacks of wanted packets, and the last actions before an exit.
+fn follow_tasks(
+    tasks: &mut Tasks,
+    step: &RecordedStep<'_>,
+    calls: &[Call],
+    wanted: &BTreeSet<EventNumber>,
+    found: &mut Sources,
+) {
+    tasks.add_turn(calls, step.first);
+
+    // The number of calls up to the one that has printed the previous line. One call can print several lines.
+    let mut previous_count = 0;
+    for (index, (number, event)) in (1..).zip(step.numbered_effects()) {
+        let causing_calls = || calls_up_to(calls, index, event).unwrap_or_default();
+        match event {
+            Event::Effect(Effect::Sent { bytes, .. }) if let Some(packet) = Packet::read(bytes) => {
+                tasks.add_packet(&packet, number);
+                if let Some(writer) = wanted.get(&number).and_then(|_| tasks.writer_of(&packet)) {
+                    found.stacks.extend(writer.stack.clone().map(|stack| (number, stack)));
+                    // A packet that leaves in a later turn than its write keeps its place among the events.
+                    if writer.next_event > step.first {
+                        found.sent_before.insert(number, writer.next_event);
+                    }
+                }
+            }
+            Event::Effect(Effect::Printed { .. }) if let all @ [.., call] = causing_calls() => {
+                if std::mem::replace(&mut previous_count, all.len()) != all.len() {
+                    tasks.add_line(call.task, number);
+                }
+            }
+            Event::Effect(Effect::Exited { .. }) if let [.., call] = causing_calls() => {
+                found.last_actions.insert(number, tasks.last_actions(call.task));
+            }
+            _ => {}
         }
-        (Event::Effect(Effect::Exited { .. }), kind) => *kind == CallKind::Exit,
-        (_, kind) => *kind == CallKind::Direct,
-    };
-    Some(&calls[..=calls.iter().rposition(has_caused_event)?])
+    }
+}
+
+/// Returns the calls of a step up to the one that has caused an event, which is no packet of a program. `index` is the
+/// index of that event in the step.
+fn calls_up_to<'a>(calls: &'a [Call], index: usize, event: &Event<'_>) -> Option<&'a [Call]> {
+    let calls = &calls[..calls.partition_point(|call| call.events_before <= index)];
+    let kind = if matches!(event, Event::Effect(Effect::Exited { .. })) { CallKind::Exit } else { CallKind::Direct };
+    Some(&calls[..=calls.iter().rposition(|call| call.kind == kind)?])
 }
 
 /// Returns the stack of the last of some calls. If that has no source lines, an earlier call that led to it stands in.
@@ -197,9 +260,7 @@ fn stack(calls: &[Call]) -> Option<Stack> {
         return Some(Stack { frames: request.frames.clone(), is_earlier: true });
     }
 
-    // Another goroutine can run between the end of a handler and its answer.
-    let same_goroutine = earlier.iter().filter(|other| other.goroutine == call.goroutine);
-    let library_call = last_of_library(same_goroutine).or_else(|| last_of_library(earlier.iter()))?;
+    let library_call = last_of_library(earlier.iter().filter(|other| other.task.goroutine == call.task.goroutine))?;
     if call.kind == CallKind::Exit {
         return None;
     }
@@ -210,9 +271,10 @@ fn stack(calls: &[Call]) -> Option<Stack> {
 ///
 /// That is how `tokio::fs` writes. The task that asks goes on, so the last line before the write is another one.
 fn request_for_worker<'a>(call: &Call, earlier: &'a [Call]) -> Option<&'a Call> {
-    let wakes_thread = |other: &Call| matches!(&other.kind, CallKind::Wake(threads) if threads.contains(&call.thread));
+    let wakes_thread =
+        |other: &Call| matches!(&other.kind, CallKind::Wake(threads) if threads.contains(&call.task.thread));
     let with_source = earlier.iter().filter(|other| !other.frames.is_empty());
-    let last = with_source.rev().find(|other| other.thread == call.thread || wakes_thread(other))?;
+    let last = with_source.rev().find(|other| other.task == call.task || wakes_thread(other))?;
     if call.kind == CallKind::Direct && wakes_thread(last) { Some(last) } else { None }
 }
 
@@ -228,9 +290,10 @@ mod tests {
     use super::*;
 
     /// Returns a call of a thread at a line of the user. If `line` is 0, its stack has no line of the user's code.
-    fn call(thread: u32, kind: CallKind, line: u32) -> Call {
+    pub(super) fn call(thread: u32, kind: CallKind, line: u32) -> Call {
         let frame = Frame { function: "f".into(), file: "main.rs".into(), line, in_dependency: false };
-        Call { events_before: 0, kind, goroutine: None, thread, frames: Vec::from_iter((line > 0).then_some(frame)) }
+        let task = TaskId { goroutine: None, thread };
+        Call { events_before: 0, kind, task, frames: Vec::from_iter((line > 0).then_some(frame)) }
     }
 
     #[test]

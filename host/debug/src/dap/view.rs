@@ -13,6 +13,7 @@
 //! ```
 
 use super::WatchedValue;
+use super::conventions::Conventions;
 use crate::answer::Position;
 use crate::error::{Error, Result};
 use crate::expression::Expression;
@@ -22,7 +23,7 @@ use crate::moment::Moment;
 use crate::session::Session;
 use crate::stack::{Frame, FrameVariable, TaskStack};
 use crate::tracker::{Paused, ProcessState};
-use crate::value::{Place, ReadResult, Reader, Shape};
+use crate::value::{Missing, Place, ReadResult, Reader, Shape};
 use raftbox_event::units::seconds;
 use serde_json::{Value as Json, json};
 use std::sync::Arc;
@@ -109,7 +110,18 @@ impl View {
         json!({ "threads": Vec::from_iter((1..).zip(&self.tasks).map(describe)) })
     }
 
-    pub(super) fn stack_trace(&self, thread: usize) -> Result<Json> {
+    /// Returns the moment of the line at which a thread waits.
+    pub(super) fn moment_of_thread(&self, thread: usize) -> Result<Moment> {
+        let task = by_number(&self.tasks, thread)?;
+        if task.is_async {
+            return Err(Error::Question("a task of tokio that waits cannot step; set a breakpoint in it".into()));
+        }
+        let word = self.position.language.task_word();
+        let moment = self.state.current_moments(task.id).next();
+        moment.ok_or_else(|| Error::Question(format!("this {word} is in no code with probes, so it cannot step")))
+    }
+
+    pub(super) fn stack_trace(&self, thread: usize, conventions: &Conventions) -> Result<Json> {
         by_number(&self.tasks, thread)?;
         let mut frames = Vec::new();
         for (number, index) in (1..).zip(&self.frames).filter(|(_, index)| index.task + 1 == thread) {
@@ -117,10 +129,12 @@ impl View {
             let location = frame.location(self.paused().image);
             let name = if location.function.is_empty() { &location.source } else { &location.function };
             let hint = if location.has_probes { "normal" } else { "subtle" };
+            let line = conventions.line_for_editor(location.line);
+            let column = conventions.first_column();
             let mut described =
-                json!({ "id": number, "name": name, "line": location.line, "column": 1, "presentationHint": hint });
+                json!({ "id": number, "name": name, "line": line, "column": column, "presentationHint": hint });
             if let Some(path) = &location.path {
-                described["source"] = json!({ "name": location.file, "path": path.to_string_lossy() });
+                described["source"] = json!({ "name": location.file, "path": conventions.path_for_editor(path) });
             }
             frames.push(described);
         }
@@ -168,6 +182,11 @@ impl View {
             }
             None => (*by_number(&self.frames, frame_number.unwrap_or(1))?, name.into()),
         };
+        if let Err(Missing::Mistake(reason)) =
+            self.paused().evaluate(self.frame(frame), &Expression::parse(&expression)?)
+        {
+            return Err(Error::Question(reason));
+        }
         Ok(WatchedValue {
             expression,
             moment: self.position.moment,

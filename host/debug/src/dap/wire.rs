@@ -71,7 +71,10 @@ impl<'a> Connection<'a> {
         match result {
             Ok(Value::Null) => {}
             Ok(body) => message["body"] = body,
-            Err(text) => message["message"] = text.into(),
+            Err(text) => {
+                message["message"] = text.into();
+                message["body"] = json!({});
+            }
         }
         self.send(message)
     }

@@ -182,7 +182,7 @@ impl Session {
     }
 
     /// Returns the file with probes that a text means. The user's own files come first.
-    fn find_file(&self, text: &str) -> Result<&SourceFile> {
+    pub(crate) fn find_file(&self, text: &str) -> Result<&SourceFile> {
         let all = self.images.iter().flat_map(|image| &image.tables.sites.files);
         let mut matching = Vec::from_iter(all.filter(|file| file.is_meant_by(text)));
         if matching.iter().any(|file| file.is_own) {

@@ -321,7 +321,7 @@ impl Call<'_> {
             bytes.extend(&part[..part.len().min(SEND_BYTES_MAX - bytes.len())]);
         }
 
-        self.process.note_send(&bytes);
+        self.process.note_send(id, &bytes);
         let (network, clock) = self.process.kernel.network();
         let sent_len = network.stack()?.send_to(id, destination.as_ref(), &bytes, fd_list_id, clock)?;
         Ok(u32::try_from(sent_len).map_err(|_| Errno::Invalid)?)

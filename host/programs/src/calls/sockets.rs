@@ -152,7 +152,7 @@ pub(super) fn read(
 
 /// Writes to a socket. Returns the number of bytes that fit into its buffer.
 pub(super) fn write(process: &mut Process, socket: SocketId, bytes: &[u8]) -> SyscallResult<usize> {
-    process.note_send(bytes);
+    process.note_send(socket, bytes);
     let (network, clock) = process.kernel.network();
     network.send(socket, bytes, clock)
 }
@@ -170,7 +170,7 @@ fn udp_connect(process: &mut Process, fd: u32, ip: u32, port: u32) -> SyscallRes
 
 fn udp_send(process: &mut Process, fd: u32, ip: u32, port: u32, data: &[u8]) -> SyscallResult {
     let socket = socket_id(process, fd)?;
-    process.note_send(data);
+    process.note_send(socket, data);
     network(process).udp()?.write(socket, Some(checked_address(ip, port)?), data).map(drop)
 }
 

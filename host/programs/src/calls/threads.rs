@@ -397,7 +397,10 @@ pub(super) fn define(linker: &mut Linker<Process>) -> Result<()> {
             let process = caller.data();
             return u32::from(process.guide.as_ref().is_some_and(|guide| guide.count_step(process.threads.running())));
         }
-        record_stack(&mut caller, CallKind::Library);
+        // Points are too frequent to record them in earlier turns too.
+        if caller.data().witness.as_ref().is_some_and(|witness| witness.stacks.has_wanted_event()) {
+            record_stack(&mut caller, CallKind::Library);
+        }
         u32::from(reach_own_point(&mut caller, object, site))
     })?;
 

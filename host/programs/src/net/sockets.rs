@@ -32,6 +32,7 @@ use crate::clock::Clock;
 use crate::errno::{Errno, SyscallResult};
 use crate::nanos::Nanos;
 use options::Key;
+use raftbox_sim::stacks::StreamPosition;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
@@ -281,6 +282,12 @@ impl Stack {
             clock.now += count as u64 * TIME_PER_BYTE;
         }
         Ok(count)
+    }
+
+    /// Returns the place of the next byte that is written to any socket, if that is a TCP connection or wraps one.
+    pub(crate) fn write_position(&self, id: SocketId) -> Option<StreamPosition> {
+        let tcp = if Table::owns(id) { self.table.sockets.get(&id)?.state.tcp()? } else { id };
+        self.tcp.write_position(tcp)
     }
 
     fn send_to_underlying(

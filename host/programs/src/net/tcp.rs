@@ -52,6 +52,7 @@ use crate::nanos::Nanos;
 use crate::random::unusual::SegmentSizes;
 use connection::{Connection, State};
 use options::Options;
+use raftbox_sim::stacks::StreamPosition;
 use segment::Segment;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use time_wait::TimeWait;
@@ -312,6 +313,11 @@ impl Sockets {
             // Without bytes, the result is that of a read: `EAGAIN`, the end of the stream, or an error.
             None => self.read(socket, max_len, now),
         }
+    }
+
+    /// Returns the place of the next byte that is written to a socket, if that is a connection.
+    pub(super) fn write_position(&self, socket: SocketId) -> Option<StreamPosition> {
+        Some(self.connections.get(&socket)?.connection.write_position())
     }
 
     /// Sends bytes. Returns how many of them fit.

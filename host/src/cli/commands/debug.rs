@@ -47,10 +47,10 @@ pub(crate) fn run(
 
     let command = format!("raftbox debug{} ", args.run.flags());
     let printer = debug::Printer { width: environment.width, is_verbose: args.verbose, command };
-    let current = session.resolve(MomentName::Failure).map_err(crate::debug::convert)?;
-    let mut answerer = Answerer { session: &session, printer, is_json: args.format == FormatName::Json, current };
+    let is_json = args.format == FormatName::Json;
+    let mut answerer = Answerer { session: &session, printer, is_json, current: MomentName::Failure };
     match &args.command {
-        Some(Command::Question(question)) => answerer.answer(question, out)?,
+        Some(Command::Question(question)) => answerer.answer(question, out, err)?,
         _ => prompt::run(answerer, &mut io::stdin().lock(), out, err)?,
     }
     Ok(exit_code::SUCCESS)

@@ -21,6 +21,7 @@ use super::timers::{ACK_DELAY, MILLISECOND, RetransmitTimer};
 use super::{ConnectionEvent, Route};
 use crate::errno::{Errno, SyscallResult};
 use crate::nanos::Nanos;
+use raftbox_sim::stacks::StreamPosition;
 
 /// A retransmission of this length has as many bytes as fit into a segment.
 const WHOLE_SEGMENT: u64 = u64::MAX;
@@ -202,6 +203,12 @@ impl Connection {
             None if self.has_stopped_reading || self.state == State::Closed => Ok(Vec::new()),
             None => Err(Errno::Again.into()),
         }
+    }
+
+    /// Returns the place of the next byte that the program writes.
+    pub(super) fn write_position(&self) -> StreamPosition {
+        let ports = (self.route.local.port, self.route.remote.port);
+        StreamPosition { ports, sequence: self.outgoing.end_sequence() }
     }
 
     pub(super) fn write(&mut self, bytes: &[u8]) -> SyscallResult<usize> {

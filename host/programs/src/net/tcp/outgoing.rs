@@ -69,6 +69,11 @@ impl Outgoing {
         );
     }
 
+    /// Returns the sequence number of the next byte that the program writes.
+    pub(super) fn end_sequence(&self) -> u64 {
+        self.start.wrapping_add(self.written)
+    }
+
     pub(super) fn set_capacity(&mut self, bytes: usize) {
         self.capacity = bytes;
         self.grows = false;

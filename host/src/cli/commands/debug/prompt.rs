@@ -6,11 +6,12 @@
 use super::question::Answerer;
 use crate::Error;
 use crate::cli::arguments::debug::prompt::{Line, Movement};
+use crate::cli::arguments::debug::question::MomentArg;
 use crate::cli::output::debug::Printer;
 use crate::debug::convert;
 use crate::progress::Wait;
 use clap::Parser as _;
-use raftbox_debug::{Direction, Focus, Moment, Motion};
+use raftbox_debug::{Direction, Focus, Moment, MomentName, Motion};
 use raftbox_tools::error::wrong;
 use std::collections::BTreeSet;
 use std::io::{BufRead, Write};
@@ -31,12 +32,12 @@ pub(crate) fn run(
     writeln!(err, "`help` lists the commands, and an empty line repeats the last one")?;
     answerer.printer.command = String::new();
     let mut prompt = Prompt { answerer, stops: BTreeSet::new() };
-    prompt.go_to(prompt.answerer.current, out)?;
+    prompt.execute(Line::Go { moment: MomentArg(None) }, out, err)?;
 
     let mut last_line = Vec::new();
     loop {
         out.flush()?;
-        write!(err, "({}) ", prompt.answerer.current)?;
+        write!(err, "({}) ", prompt.answerer.current_moment()?)?;
         let mut line = Vec::new();
         let waiting_for_user = Wait::without_lines();
         if input.read_until(b'\n', &mut line).map_err(|error| wrong(format!("cannot read the input: {error}")))? == 0 {
@@ -56,7 +57,7 @@ pub(crate) fn run(
         };
         match Line::try_parse_from(words) {
             Ok(Line::Quit) => return Ok(()),
-            Ok(line) => match prompt.execute(line, out) {
+            Ok(line) => match prompt.execute(line, out, err) {
                 Err(error @ (Error::Input(_) | Error::File(_))) => writeln!(err, "error: {error}")?,
                 other => other?,
             },
@@ -85,15 +86,19 @@ fn split_words(line: &[u8]) -> Result<Vec<String>, Error> {
 }
 
 impl Prompt<'_> {
-    fn execute(&mut self, line: Line, out: &mut dyn Write) -> Result<(), Error> {
-        let Answerer { session, current, .. } = self.answerer;
+    fn execute(&mut self, line: Line, out: &mut dyn Write, err: &mut dyn Write) -> Result<(), Error> {
+        let session = self.answerer.session;
+        let current = self.answerer.current_moment()?;
         match line {
-            Line::Question(question) => self.answerer.answer(&question, out),
+            Line::Question(question) => self.answerer.answer(&question, out, err),
             Line::Show { expressions } => {
                 let state = session.at(current, &expressions, Focus::default()).map_err(convert)?;
                 self.answerer.print(&state.values, |printer, values, out| printer.values(values, 0, out), out)
             }
-            Line::Go { moment } => self.go_to(self.answerer.resolve(moment)?, out),
+            Line::Go { moment } => {
+                let moment = self.answerer.go_to(moment, err)?;
+                self.print_position(moment, out)
+            }
             Line::Next => self.step(Movement::Next, Direction::Forward, out),
             Line::Step => self.step(Movement::Step, Direction::Forward, out),
             Line::Finish => self.step(Movement::Finish, Direction::Forward, out),
@@ -115,7 +120,8 @@ impl Prompt<'_> {
     }
 
     fn add_stops(&mut self, stops: Vec<Moment>, out: &mut dyn Write) -> Result<(), Error> {
-        let earlier_count = stops.iter().filter(|stop| **stop < self.answerer.current).count();
+        let current = self.answerer.current_moment()?;
+        let earlier_count = stops.iter().filter(|stop| **stop < current).count();
         if !self.answerer.is_json {
             writeln!(out, "stops in the run: {}, and {earlier_count} of them are earlier", stops.len())?;
         }
@@ -124,7 +130,8 @@ impl Prompt<'_> {
     }
 
     fn step(&mut self, step: Movement, direction: Direction, out: &mut dyn Write) -> Result<(), Error> {
-        let Answerer { session, current, .. } = self.answerer;
+        let session = self.answerer.session;
+        let current = self.answerer.current_moment()?;
         let side = if direction == Direction::Forward { "later" } else { "earlier" };
         let motion = match step {
             Movement::Next => Motion::Over,
@@ -141,7 +148,11 @@ impl Prompt<'_> {
     }
 
     fn go_to(&mut self, moment: Moment, out: &mut dyn Write) -> Result<(), Error> {
-        self.answerer.current = moment;
+        self.answerer.current = MomentName::Position(moment);
+        self.print_position(moment, out)
+    }
+
+    fn print_position(&self, moment: Moment, out: &mut dyn Write) -> Result<(), Error> {
         self.answerer.print(&self.answerer.session.position(moment), Printer::position, out)
     }
 }
