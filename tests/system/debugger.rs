@@ -12,6 +12,7 @@ mod editor;
 mod go;
 mod guests;
 mod judges;
+mod replies;
 mod rust;
 
 use crate::tools::{brief_raftbox, needs_go, output};

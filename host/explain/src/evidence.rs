@@ -18,6 +18,7 @@
 //! | `message` | one packet between programs |
 //! | `traffic` | the messages and turns of programs |
 //! | `exchange` | the messages of one operation |
+//! | `last_reply` | the reply before the exit of a client |
 //! | `disk_writes` | the writes of programs, and their syncs |
 //! | `described_incident` | a sentence of the story that an account can quote |
 //! | `faults` | the faults that are in force at an event |
@@ -31,6 +32,7 @@ mod described_incident;
 mod disk_writes;
 mod exchange;
 mod faults;
+mod last_reply;
 mod message;
 mod operations;
 mod progress;
@@ -41,11 +43,13 @@ pub use crate::phrases::Describe;
 pub use deciding_value::{DecidingValue, WrittenValue};
 pub(crate) use described_incident::{Category, DescribedIncident};
 pub(crate) use disk_writes::{DiskWrites, Write};
+pub(crate) use last_reply::LastReply;
 pub(crate) use timed::TimedOperation;
 pub(crate) use traffic::{Traffic, within};
 
 use crate::account_line::Line;
 use crate::causal_turns::{CausalTurns, Turns};
+use crate::incident::Stop;
 use crate::story::{StoryWriter, Topic};
 use crate::view;
 use faults::LastingFaults;
@@ -54,13 +58,14 @@ use raftbox_check::duties::{Duties, MissedDuty};
 use raftbox_check::history::recorder::Recorder;
 use raftbox_check::history::transactions::Explanation;
 use raftbox_check::programs::{JudgedHistory, Programs};
+use raftbox_check::reasons::begins_crash;
 use raftbox_check::{Breach, BreachKind, Clue, Contradiction, LINEARIZABILITY, is_about_answers};
 use raftbox_event::{
-    Cause, DiskFault, Effect, Endpoint, Event, EventNumber, Lever, MessageName, Micros, NodeId, Operation,
+    Cause, DiskFault, Effect, Endpoint, Event, EventNumber, Lever, MessageName, Micros, NodeId, Operation, is_server,
 };
 use raftbox_observe::facts::{self, Change, RaftFact};
 use raftbox_observe::files::{Files, Restart};
-use raftbox_observe::source::FileRead;
+use raftbox_observe::source::{FileRead, LastActions, Sources};
 use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::Plan;
@@ -137,6 +142,9 @@ pub struct Evidence {
     pub(crate) has_versions: bool,
     /// The key `stale_reads` of the built-in client, if the scenario has that client.
     pub(crate) stale_reads: Option<bool>,
+    has_built_in_client: bool,
+    /// The machine of the program that prepares the cluster for the clients.
+    setup_machine: Option<NodeId>,
     /// The kinds of levers that the run can pull at random. See `LeverEvent`.
     pub(crate) random_levers: Vec<FaultKind>,
 
@@ -149,8 +157,10 @@ pub struct Evidence {
     /// The facts up to the failure in which a node starts, takes a snapshot or installs one.
     pub(crate) state_facts: Vec<Output>,
     pub(crate) progress: Progress,
-    /// The reads of files, if the caller has [added](Self::add_reads) them.
+    /// The reads of files, if the caller has [added](Self::add_sources) them.
     pub(crate) reads: Vec<(EventNumber, NodeId, FileRead)>,
+    /// Likewise, the last actions of the goroutine or thread behind each exit, by the event of that exit.
+    pub(crate) last_actions: BTreeMap<EventNumber, LastActions>,
     /// The machine behind each ID by which the facts up to the failure name a Raft node.
     pub(crate) machines_by_raft_id: BTreeMap<String, NodeId>,
     /// The restarts of programs. A run of guests has none here.
@@ -231,6 +241,8 @@ impl Evidence {
             has_programs: scenario.has_programs(),
             has_versions: !scenario.version_names().is_empty(),
             stale_reads: scenario.stale_reads(),
+            has_built_in_client: scenario.built_in_clients().next().is_some(),
+            setup_machine: scenario.setup_machine(),
             ..Self::default()
         }
     }
@@ -436,6 +448,12 @@ impl Evidence {
         self.faults.during(&self.events_of(breach))
     }
 
+    /// Returns the server and the time of each crash in the middle of a turn.
+    pub(crate) fn crashes_in_turns(&self) -> Vec<(NodeId, Micros)> {
+        let crashes = self.incidents.iter().filter(|incident| incident.topic == Topic::Stops(Stop::CrashInTurn));
+        crashes.map(|crash| (crash.node, crash.entry.at)).collect()
+    }
+
     /// Whether a lever made a server wait at a violation.
     pub(crate) fn stalls_work_at(&self, breach: &Breach) -> bool {
         self.faults.stalls_work_during(&self.events_of(breach))
@@ -509,9 +527,35 @@ impl Evidence {
         restarts.any(|restart| restart.event_number() < event && !restart.losses.is_empty())
     }
 
-    /// Adds the reads that a repetition of the run has recorded.
-    pub fn add_reads(&mut self, reads: Vec<(EventNumber, NodeId, FileRead)>) {
-        self.reads = reads;
+    pub(crate) fn is_built_in_client(&self, node: NodeId) -> bool {
+        self.has_built_in_client && !is_server(node) && Some(node) != self.setup_machine
+    }
+
+    /// Returns the exits for which the account needs the last actions of the goroutine or thread that exits. The caller
+    /// must repeat the run for those too.
+    #[must_use]
+    pub fn wanted_exits(&self, breach: &Breach) -> Vec<EventNumber> {
+        let Some(failure) = self.exits.iter().find(|exit| exit.moment.number() == breach.event) else {
+            return Vec::new();
+        };
+
+        // The panic of a server gives its reason by itself.
+        let last_turn = self.traffic.turn_containing(breach.event).events;
+        let panics =
+            within(&self.output, &last_turn, |line| line.moment.number()).iter().any(|line| begins_crash(&line.text));
+        if (panics && is_server(failure.node)) || self.is_built_in_client(failure.node) {
+            return Vec::new();
+        }
+
+        // If a server fails again at each start, the account explains an earlier exit.
+        let exits = self.exits.iter().filter(|exit| exit.node == failure.node && exit.moment <= failure.moment);
+        exits.map(|exit| exit.moment.number()).collect()
+    }
+
+    /// Adds the reads and the last actions that a repetition of the run has recorded.
+    pub fn add_sources(&mut self, sources: Sources) {
+        self.reads = sources.reads;
+        self.last_actions = sources.last_actions;
     }
 
     /// Returns all printed lines, in order.

@@ -27,6 +27,7 @@
 //! | `reads` | the damaged files that a server has read |
 //! | `snapshots` | the origin of a server's state: its restart, or a snapshot and the server that took it |
 //! | `exits` | those for a server that ends |
+//! | `client_exit` | those for a client that ends with a failure |
 //! | `facts` | those for a rule of Raft that the facts of a program show |
 //! | `server_output` | those for servers that report a wrong state |
 //! | `standstill` | those for programs that make no progress |
@@ -46,6 +47,7 @@ mod account;
 mod answers;
 mod brief;
 mod chain;
+mod client_exit;
 mod debugger;
 mod exits;
 mod facts;
@@ -150,6 +152,7 @@ impl FailureAccount {
             hint,
             may_pass_with_stale_reads: answers::may_pass_with_stale_reads(evidence, breach),
             suspect,
+            crashes_in_turns: evidence.crashes_in_turns(),
             has_programs: evidence.has_programs,
             duty: evidence.missed_duty.map(NamedDuty::from),
             anomaly: evidence.anomaly.as_ref().filter(|_| property == ISOLATION).map(Into::into),
@@ -164,8 +167,9 @@ fn explain_by_kind(chain: &mut Chain<'_>, breach: &Breach, machine: Option<NodeI
         if is_server(node) {
             return exits::explain_server_exit(chain, node);
         }
-        // The rules below add the state of the servers to the exit of a client.
-        exits::explain_client_exit(chain, node);
+        if client_exit::explain(chain, node) == client_exit::Reason::Own {
+            return;
+        }
     }
 
     if !chain.evidence.has_programs {

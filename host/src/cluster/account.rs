@@ -73,14 +73,17 @@ impl Nodes {
             evidence.add_logged(moment, node, text);
         }
 
-        // If a server fails after a crash has lost its data, another run finds out what it read from its disk.
+        // If a server fails after a crash has lost its data, another run finds out what it read from its disk. That
+        // run also finds the last line and the last request of a goroutine that exits.
+        let mut numbers = BTreeSet::from_iter(evidence.wanted_exits(breach));
+        numbers.extend(evidence.wants_reads(breach).then_some(breach.event));
         if let Self::Programs(servers) = self
-            && evidence.wants_reads(breach)
+            && !numbers.is_empty()
             && !breach.is_endless_loop()
         {
-            let wanted = Wanted { header, events, numbers: [breach.event].into() };
+            let wanted = Wanted { header, events, numbers };
             let found = unless_interrupted(servers.engine(&servers.disk).stacks(&wanted), &ENDS_SEEDS)?;
-            evidence.add_reads(found.unwrap_or_default().reads);
+            evidence.add_sources(found.unwrap_or_default());
         }
 
         let mut account = FailureAccount::new(&evidence, breach);

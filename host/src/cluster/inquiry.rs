@@ -77,7 +77,8 @@ impl Nodes {
     ) -> Result<Option<String>, Abort> {
         let Some(node) = account.suspect else { return Ok(None) };
         let chain_times = account.chain.iter().map(|line| line.at).collect();
-        let scene = FailureSite { node, at: account.shown_at(), line_times: chain_times };
+        let crashes_in_turns = account.crashes_in_turns.clone();
+        let scene = FailureSite { node, at: account.shown_at(), line_times: chain_times, crashes_in_turns };
 
         let tried = with_engine_factory!(self, |new_engine| needed::try_suspects(
             threads,

@@ -32,6 +32,14 @@ func play(verb, text string) {
 		time.Sleep(must(time.ParseDuration(text)))
 	case "exit":
 		os.Exit(0)
+	case "fail":
+		os.Exit(1)
+	case "chatter":
+		go func() {
+			for range time.Tick(time.Millisecond) {
+				fmt.Println(text)
+			}
+		}()
 	case "operation":
 		operation(text)
 	case "save":

@@ -21,6 +21,8 @@
 //! | `confirm-after TIME` | connects to S1, and sends that message after this time |
 //! | `ask` | reads a value from S1, and logs that operation |
 //! | `send SIZE`, `read-full SIZE` | sends messages of this size to S1, or receives them |
+//! | `chatter TEXT` | prints the text each millisecond, in another goroutine |
+//! | `fail` | exits with code 1, and prints nothing |
 //! | `give-up` | fails, because this is no known verb |
 
 use super::evidence::{node, playing};
@@ -194,6 +196,24 @@ fn a_long_wrong_answer_keeps_its_difference() {
 fn the_failure_of_a_client_is_the_harm() {
     let found = of_client("give-up");
     assert!(found["harm"].is_null() && step(&found, "C1 ends").is_some_and(|line| line["is_harm"] == true), "{found}");
+}
+
+#[test]
+fn an_exit_has_the_last_line_of_its_own_goroutine() {
+    let server = playing("chatter still here; sleep 5ms; say no quorum; sleep 10ms; fail");
+    let found = account(&format!("nodes = 1\nfor = '1s'\nprogram = {{ {server} }}"));
+    assert!(step(&found, "no quorum; that is the last output of the goroutine that exits").is_some(), "{found}");
+}
+
+#[test]
+fn only_a_client_without_a_reply_shows_the_goroutines_that_wait() {
+    let server = playing("answer-after-peer 7");
+    for (client, is_standstill) in [("sleep 500ms; give-up", false), ("confirm-after 1ms; sleep 500ms; give-up", true)]
+    {
+        let client = playing(&format!("sleep 100ms; {client}"));
+        let found = account(&format!("nodes = 1\nfor = '1s'\nprogram = {{ {server} }}\nclient = {{ {client} }}"));
+        assert_eq!(found["waits"].to_string().contains("main.answerAfterPeer"), is_standstill, "{found}");
+    }
 }
 
 #[test]

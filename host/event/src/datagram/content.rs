@@ -41,6 +41,12 @@ impl Content {
         self.head.starts_with(|c: char| c.is_ascii_digit())
     }
 
+    /// Whether it is a reply of HTTP with a status from 400 to 599.
+    #[must_use]
+    pub fn is_error(&self) -> bool {
+        matches!(self.head.as_bytes(), [b'4' | b'5', b'0'..=b'9', b'0'..=b'9', b' ', ..])
+    }
+
     /// Whether it contains the verb of a request, such as `GET`.
     #[must_use]
     pub fn has_verb_of(&self, request: &Self) -> bool {

@@ -69,10 +69,19 @@ impl<'a> Exchange<'a> {
 
 /// Follows the answer to the operation in `events` back from its client, one server at a time.
 fn find_hops<'a>(traffic: &'a Traffic, client: NodeId, events: &Range<EventNumber>) -> Vec<Hop<'a>> {
+    let reply_end = traffic.turn_containing(events.end).message.filter(|message| message.to == client);
+    hops_ending_with(traffic, reply_end, events.start)
+}
+
+/// Does the same from the last packet of a reply. It looks back as far as `since`.
+pub(super) fn hops_ending_with<'a>(
+    traffic: &'a Traffic,
+    mut reply_end: Option<&'a Message>,
+    since: EventNumber,
+) -> Vec<Hop<'a>> {
     let mut hops: Vec<Hop<'a>> = Vec::new();
-    let mut reply_end = traffic.turn_containing(events.end).message.filter(|message| message.to == client);
     while let Some(packet) = reply_end
-        && let Some(hop) = hop_ending_with(traffic, packet, events.start)
+        && let Some(hop) = hop_ending_with(traffic, packet, since)
         && is_server(hop.reply.from)
     {
         if let Some(outer) = hops.last()

@@ -195,6 +195,13 @@ impl LastingFaults {
         changes.is_some_and(|changes| changes.partition_point(|change| *change <= event) % 2 == 1)
     }
 
+    /// Returns each stall of a disk before an event: its server, and the event in which it was noticed.
+    pub(crate) fn stalls_before(&self, end: EventNumber) -> impl Iterator<Item = (NodeId, EventNumber)> {
+        let of_disks = self.changes.iter().filter(|((fault, _), _)| *fault == Fault::StalledDisk);
+        let stalls = of_disks.flat_map(|((_, node), changes)| changes.iter().step_by(2).map(|began| (*node, *began)));
+        stalls.filter(move |(_, began)| *began < end)
+    }
+
     /// Returns each kind of fault that was in force right before any of these events, with its servers.
     fn servers_during(&self, events: &RangeInclusive<EventNumber>) -> BTreeMap<Fault, BTreeSet<NodeId>> {
         let overlaps =

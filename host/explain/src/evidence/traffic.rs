@@ -201,7 +201,10 @@ impl Traffic {
     }
 
     /// Returns the messages that arrived in some events, in the order of their arrival.
-    pub(crate) fn arrived_in(&self, events: &Range<EventNumber>) -> impl DoubleEndedIterator<Item = &Message> + Clone {
+    pub(crate) fn arrived_in(
+        &self,
+        events: &Range<EventNumber>,
+    ) -> impl DoubleEndedIterator<Item = &Message> + Clone + use<'_> {
         within(&self.turns, events, |turn| turn.event).iter().filter_map(|turn| self.message_in(turn.input))
     }
 

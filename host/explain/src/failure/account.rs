@@ -116,6 +116,9 @@ pub struct FailureAccount {
     /// Whether it is worth a run with the key `stale_reads`.
     #[serde(skip)]
     pub may_pass_with_stale_reads: bool,
+    /// The server and the time of each crash in the middle of a turn. Its step has only the time from which it waits.
+    #[serde(skip)]
+    pub crashes_in_turns: Vec<(NodeId, Micros)>,
     #[serde(skip)]
     pub(super) has_programs: bool,
 }

@@ -1,8 +1,8 @@
-//! Chooses the lines for a program that exits or panics.
+//! Chooses the lines for a server that exits or panics.
 //!
 //! The [`Chain`] collects the lines of the failure's account, and has room for only a few. So they are added in the
-//! order of importance: the exit, a damaged file, the last output, the origin of the server's state, and earlier
-//! faults.
+//! order of importance: the exit, a damaged file, the line with its reason, the last output, the origin of the server's
+//! state, and earlier faults.
 //!
 //! A *life* of a server lasts from one start to the next stop. A [`Loss`] is data of a file that a crash has undone.
 
@@ -60,6 +60,9 @@ pub(super) fn explain_server_exit(chain: &mut Chain<'_>, node: NodeId) {
     // Only the very last line comes here. The others get the room that is left in the end.
     let mut last_output = chain.output(node, &output_events).rev().take(LAST_LINES).map(quote_output);
     levers::add_unfinished(chain, node, &life);
+    if reason.is_none() {
+        chain.add(line_of_exiting_task(chain, node));
+    }
     chain.add(last_output.next());
 
     // Show where its state came from.
@@ -80,17 +83,16 @@ pub(super) fn explain_server_exit(chain: &mut Chain<'_>, node: NodeId) {
     chain.add(last_output);
 }
 
-/// Adds the end of a client that has failed by itself, and the last restart of a server before it.
-pub(super) fn explain_client_exit(chain: &mut Chain<'_>, client: NodeId) {
-    let Some(exit) = chain.last_incident(client, &[Category::Stop], EventNumber::MAX) else { return };
-    if exit.event_number() != chain.end.number() {
-        return;
-    }
-    chain.add([chain.with_turn_input(exit.line().with_action(ActionKind::Exit)).marked_as_harm()]);
-
-    let before_exit = EventNumber::FIRST..exit.event_number();
-    let restarts = (1..=chain.evidence.servers).filter_map(|node| chain.last_restart(node, &before_exit));
-    chain.add_restart(restarts.max_by_key(|restart| restart.event_number()));
+/// Returns the last output of the goroutine or thread that ends a program in `chain.end`, unless that is the program's
+/// last line anyway. Of several lines that one call has printed, such as a message and its stack, it takes the first.
+pub(super) fn line_of_exiting_task(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
+    let exit = chain.end.number();
+    let actions = chain.evidence.last_actions.get(&exit)?;
+    let line = chain.line_printed_in(node, actions.line?)?;
+    chain.output(node, &(line.moment.number().next()..exit)).next()?;
+    Some(
+        quote_output(line).with_clauses([format!("that is the last output of the {} that exits", actions.task_word())]),
+    )
 }
 
 /// If a server fails again at each start, moves `chain.end` back to the first of these exits. The cause lies before it.

@@ -39,6 +39,8 @@ pub struct FailureSite {
     pub at: Micros,
     /// The times of the account's lines.
     pub line_times: Vec<Micros>,
+    /// The server and the time of each crash in the middle of a turn, in order.
+    pub crashes_in_turns: Vec<(NodeId, Micros)>,
 }
 
 /// The results of the faults that were tried.
@@ -111,30 +113,59 @@ impl Suspect {
 
         without.scenario.check().ok()?;
         delayed.scenario.check().ok()?;
-        Some(Candidate { description: describe_fault(&step, self.at), without, control: Some(delayed) })
+        Some(Candidate { description: self.describe(&step), without, control: Some(delayed) })
+    }
+
+    /// Names its fault with the time at which that happened.
+    fn describe(self, step: &Step) -> String {
+        let Act::Crash(target, point) = step.act else { return format!("{} at {}", step.sentence(), seconds(self.at)) };
+
+        // The account has room for few lines, and a reader would take another crash in it for this one.
+        let remark = if self.is_in_account { "" } else { ", which this account omits" };
+        let fault = if point.is_some() { format!("crash {target} during a turn") } else { step.sentence() };
+        format!("{fault} at {}{remark}", seconds(self.at))
     }
 }
 
-/// Names a fault with its time. A crash within a turn waits for a fitting turn, so it can happen long after `at`.
-fn describe_fault(step: &Step, at: Micros) -> String {
-    match step.act {
-        Act::Crash(target, Some(_)) => format!("crash {target} during a turn after {}", seconds(at)),
-        _ => format!("{} at {}", step.sentence(), seconds(at)),
-    }
+/// Returns the time of each step. If a step waits for something in the run, its time is unknown, and so is that of a
+/// step that follows it.
+fn step_times(steps: &[Step]) -> Vec<Option<Micros>> {
+    let mut time = Some(0);
+    let time_of = |step: &Step| {
+        time = match &step.when {
+            When::At(at) => Some(at.0),
+            When::Then(delay) => time.map(|previous| previous + delay.0),
+            When::After(_) | When::Once(_) => None,
+        };
+        time
+    };
+    steps.iter().map(time_of).collect()
+}
+
+/// Returns the time of the crash for which a step waits from `since` on, or `None` if no fitting turn has come.
+fn time_of_crash(target: Target, since: Micros, scenario: &Scenario, site: &FailureSite) -> Option<Micros> {
+    let is_target = |node: NodeId| !matches!(target, Target::Node(other) if other != node);
+    let (_, at) = *site.crashes_in_turns.iter().find(|(node, at)| is_target(*node) && *at >= since)?;
+
+    // A later step of this kind replaces the one that waits, and a restart cancels it.
+    let mut steps = scenario.step.iter().zip(step_times(&scenario.step));
+    let is_cancelled = steps.any(|(step, time)| {
+        matches!(step.act, Act::Crash(other, Some(_)) | Act::Restart(other, _) if other == target)
+            && time.is_some_and(|time| since < time && time < at)
+    });
+    if is_cancelled { None } else { Some(at) }
 }
 
 /// Returns the suspects, the likeliest first.
 fn find_suspects(scenario: &Scenario, site: &FailureSite) -> Vec<Suspect> {
     let mut suspects = Vec::new();
-    let mut step_time = Some(0);
-    for (step_index, Step { when, act }) in scenario.step.iter().enumerate() {
-        // If a step waits for something in the run, its time is unknown, and so is that of a step that follows it.
-        step_time = match when {
-            When::At(at) => Some(at.0),
-            When::Then(delay) => step_time.map(|previous| previous + delay.0),
-            When::After(_) | When::Once(_) => None,
+    for (step_index, (Step { act, .. }, step_time)) in scenario.step.iter().zip(step_times(&scenario.step)).enumerate()
+    {
+        let fault_time = match *act {
+            Act::Crash(target, Some(_)) => step_time.and_then(|since| time_of_crash(target, since, scenario, site)),
+            _ => step_time,
         };
-        let Some(at) = step_time.filter(|at| *at <= site.at) else { continue };
+        let Some(at) = fault_time.filter(|at| *at <= site.at) else { continue };
 
         let is_in_account = site.line_times.iter().any(|line_at| (at..=at + ACCOUNT_WINDOW).contains(line_at));
         let hits_server = match act.target() {
@@ -185,4 +216,25 @@ pub fn try_suspects<E: Engine<Turn> + 'static>(
     let still_fails = |engine, header: &Header| Ok(find_violation(engine, header, wanted, is_interrupted)?.is_some());
     let faults = try_faults(threads, create_engine, header, candidates, &still_fails, interrupted)?;
     Ok(faults.map(|faults| SuspectReport { faults }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_crash_in_a_turn_is_named_by_the_time_at_which_it_happened() {
+        // The restart cancels the first crash, for which no turn has come.
+        let crash = |at| format!("{{ at = '{at}', do = 'crash', node = 'S1', effect = 1 }}");
+        let steps = [crash("1s"), "{ at = '2s', do = 'restart', node = 'S1' }".into(), crash("3s"), crash("5s")];
+        let scenario: Scenario = toml::from_str(&format!("step = [{}]", steps.join(", "))).unwrap();
+
+        let crashes_in_turns = vec![(1, 3_400_000), (1, 5_065_000)];
+        let site = FailureSite { node: 1, at: 6_000_000, line_times: vec![5_065_000], crashes_in_turns };
+        let describe = |suspect: Suspect| suspect.describe(&scenario.step[suspect.step_index]);
+        assert_eq!(
+            Vec::from_iter(find_suspects(&scenario, &site).into_iter().map(describe)),
+            ["crash S1 during a turn at 5.065 s", "crash S1 during a turn at 3.400 s, which this account omits"]
+        );
+    }
 }
