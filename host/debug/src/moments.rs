@@ -120,7 +120,7 @@ impl Session {
             return Ok(self.first_origin(event, origins));
         }
         let step = self.step_with(event)?;
-        let node = Event::Cause(step.cause.clone()).node();
+        let node = step.machine();
         if !self.has_probes(node) {
             let Cause::Deliver { message, .. } = step.cause else {
                 return Err(Error::Question(format!(
@@ -225,7 +225,7 @@ impl Session {
         }
 
         // A server often stores a message, and goes on when its disk has answered.
-        let node = Event::Cause(step.cause.clone()).node();
+        let node = step.machine();
         let is_arrival = |earlier: &RecordedStep<'_>| {
             let has_run_code =
                 || self.trace.stretches.binary_search_by_key(&earlier.first.get(), |stretch| stretch.turn).is_ok();

@@ -17,7 +17,7 @@ use crate::image::Image;
 use crate::moment::Moment;
 use crate::origins::Origins;
 use crate::tracker::{Observer, ProcessState, Visit};
-use raftbox_event::{Cause, Event, Micros, NodeId};
+use raftbox_event::{Cause, Micros, NodeId};
 use raftbox_programs::probes::ProbeCall;
 use raftbox_sim::simulation::RecordedStep;
 use raftbox_sim::stacks::SocketWrite;
@@ -203,7 +203,7 @@ impl Observer for Recorder {
     }
 
     fn begin_step(&mut self, step: &RecordedStep<'_>) {
-        let node = Event::Cause(step.cause.clone()).node();
+        let node = step.machine();
         self.cause = Some(TurnCause { time: step.at, event: step.first.get(), node });
         if let (Cause::Boot { .. }, Some(node)) = (&step.cause, node) {
             self.origins_by_machine.remove(&node);

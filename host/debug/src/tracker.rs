@@ -24,7 +24,7 @@ use crate::hooks::Hook;
 use crate::image::Image;
 use crate::moment::Moment;
 use crate::placement::Site;
-use raftbox_event::{Cause, Event, NodeId};
+use raftbox_event::{Cause, NodeId};
 use raftbox_programs::probes::{MORE_LOCALS, ProbeCall, Reply};
 use raftbox_sim::simulation::RecordedStep;
 use raftbox_sim::stacks::SocketWrite;
@@ -167,7 +167,7 @@ impl<O: Observer> Tracker<O> {
     }
 
     pub(crate) fn begin_step(&mut self, step: &RecordedStep<'_>) {
-        self.running_node = Event::Cause(step.cause.clone()).node();
+        self.running_node = step.machine();
         if matches!(step.cause, Cause::Boot { .. }) {
             self.guest_processes.remove(&self.running_node);
         }

@@ -171,14 +171,11 @@ impl Stacks {
             self.are_wanted.store(has_wanted_event || earlier_turns.contains(&step.first), Ordering::Relaxed);
             *self.waiters() = if numbers.contains(&step.first) { Some(Vec::new()) } else { None };
 
-            // The cause has the index 0 in its step, and its effects follow.
-            let repeated = world.apply(step.at, &step.cause)?;
-            let is_same = repeated.ends().len() == step.effects.len() + 1
-                && (1..).zip(&step.effects).all(|(index, effect)| repeated.event(index) == *effect);
-            if !is_same {
+            if !step.repeats_in(&mut world)? {
                 return Ok(None);
             }
 
+            // The cause has the index 0 in its step, and its effects follow.
             let calls = std::mem::take(&mut *self.calls());
             for (index, (number, event)) in (1..).zip(step.numbered_effects()) {
                 let is_packet = has_programs && matches!(event, Event::Effect(Effect::Sent { .. }));
@@ -188,7 +185,7 @@ impl Stacks {
             }
             found.waiters.extend(self.waiters().take().map(|waiters| (step.first, waiters)));
 
-            let Some(node) = Event::Cause(step.cause.clone()).node() else { continue };
+            let Some(node) = step.machine() else { continue };
             found.reads.extend(self.reads().drain(..).map(|read| (step.first, node, read)));
             if matches!(step.cause, Cause::Boot { .. }) {
                 tasks_by_machine.remove(&node);

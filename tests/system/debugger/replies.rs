@@ -36,6 +36,9 @@ fn the_failure_of_a_client_leads_to_the_handler_of_its_reply() {
 
     // Other goroutines write the request, and the reply of `TimeoutHandler`.
     assert_eq!(line_of(&project.ask(&["sender", &project.moment_of("ping")])["position"]), project.line("request"));
+    let body = project.moment_of("body");
+    assert_eq!(project.ask(&["at", &body])["position"]["node"], "C1");
+    assert_eq!(line_of(&project.ask(&["sender", &body])["position"]), project.line("ping"));
     let events = project.fail(&["run", "cluster.toml", "--seed=0", "--events"]);
     let event_with = |text: &str| {
         let line = events.lines().find(|line| line.contains(text)).unwrap_or_else(|| panic!("{text}: {events}"));

@@ -12,7 +12,7 @@ use crate::world::World;
 use crate::world::injector::Injector;
 use crate::world::turn::{LogLine, Turn};
 use raftbox_event::trace::{self, Keep};
-use raftbox_event::{Cause, Event, EventNumber, Micros};
+use raftbox_event::{Cause, Event, EventNumber, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_scenario::plan::Header;
 use std::rc::Rc;
@@ -85,6 +85,15 @@ impl<'a> RecordedStep<'a> {
             }
             Some(Self { first, at, cause, effects })
         })
+    }
+
+    /// Returns the machine that gets its cause. Unlike [`Event::node`], that can be a client that receives a message.
+    #[must_use]
+    pub fn machine(&self) -> Option<NodeId> {
+        match &self.cause {
+            Cause::Deliver { message, .. } => Some(message.to.program()),
+            cause => Event::Cause(cause.clone()).node(),
+        }
     }
 
     /// Applies its cause to a world that has had the steps before it. Returns whether that gives the same events.

@@ -21,7 +21,7 @@ pub(super) fn earlier_turns(Wanted { events, numbers, .. }: &Wanted<'_>) -> BTre
     let mut first_departures = BTreeMap::new();
 
     for step in RecordedStep::all(events()).take_while(|step| numbers.last() >= Some(&step.first)) {
-        let Some(machine) = Event::Cause(step.cause.clone()).node() else { continue };
+        let Some(machine) = step.machine() else { continue };
         let turns = turns_by_machine.entry(machine).or_default();
         turns.push(step.first);
 

@@ -46,7 +46,7 @@ func ping(w http.ResponseWriter, _ *http.Request) {
 func get(client *http.Client, path string) string {
 	reply := must(client.Get("http://s1" + path)) // stop: request
 	defer reply.Body.Close()
-	return string(must(io.ReadAll(reply.Body)))
+	return string(must(io.ReadAll(reply.Body))) // stop: body
 }
 
 func main() {
