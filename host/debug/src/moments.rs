@@ -54,7 +54,7 @@ impl FromStr for MomentName {
 pub struct Resolved {
     /// The moment.
     pub moment: Moment,
-    /// A note for the user, if the moment only stands in for one that raftbox does not know.
+    /// A note for the user, for example if the moment only stands in for one that raftbox does not know.
     pub note: Option<String>,
 }
 
@@ -62,6 +62,12 @@ impl Resolved {
     fn exact(moment: Moment) -> Self {
         Self { moment, note: None }
     }
+}
+
+/// Whether an event of a step is the departure of a message.
+fn is_packet(step: &RecordedStep<'_>, event: u64) -> bool {
+    step.numbered_effects()
+        .any(|(number, effect)| number.get() == event && matches!(effect, Event::Effect(Effect::Sent { .. })))
 }
 
 impl Session {
@@ -155,11 +161,7 @@ impl Session {
 
         // In Rust, only the packets of programs have origins. Any other effect belongs to the last statement.
         let language = self.statement(moment).0.language();
-        let is_packet = |(number, effect): (EventNumber, &Event<'_>)| {
-            number.get() == event && matches!(effect, Event::Effect(Effect::Sent { .. }))
-        };
-        let lacks_origin =
-            language == Language::Go || (!self.cluster_run()?.has_guests() && step.numbered_effects().any(is_packet));
+        let lacks_origin = language == Language::Go || (!self.cluster_run()?.has_guests() && is_packet(&step, event));
         let doubt = if event == step.first.get() {
             Some(format!("the turn of e{event} runs no line with probes"))
         } else {
@@ -220,6 +222,18 @@ impl Session {
             _ => self.trace.stretch(self.resolve(name)?.moment).turn,
         };
         let step = self.step_with(event)?;
+
+        // A library can send a reply in a later turn than its line, and Go sleeps between a panic and its exit.
+        if let Some(origins) = self.trace.origins.get(&event)
+            && let turn = self.trace.stretch(origins[0]).turn
+            && turn != step.first.get()
+            && (is_packet(&step, event) || !matches!(step.cause, Cause::Deliver { .. }))
+        {
+            let Resolved { moment, note } = self.sender(MomentName::Event(turn))?;
+            let remark =
+                format!("the line behind e{event} ran in an earlier turn, and the message of e{turn} began that");
+            return Ok(Resolved { moment, note: note.or(Some(remark)) });
+        }
         if let Cause::Deliver { message, .. } = step.cause {
             return self.moment_of_send(message);
         }

@@ -121,7 +121,7 @@ impl Suspect {
         let Act::Crash(target, point) = step.act else { return format!("{} at {}", step.sentence(), seconds(self.at)) };
 
         // The account has room for few lines, and a reader would take another crash in it for this one.
-        let remark = if self.is_in_account { "" } else { ", which this account omits" };
+        let remark = if self.is_in_account { "" } else { " (not shown)" };
         let fault = if point.is_some() { format!("crash {target} during a turn") } else { step.sentence() };
         format!("{fault} at {}{remark}", seconds(self.at))
     }
@@ -234,7 +234,7 @@ mod tests {
         let describe = |suspect: Suspect| suspect.describe(&scenario.step[suspect.step_index]);
         assert_eq!(
             Vec::from_iter(find_suspects(&scenario, &site).into_iter().map(describe)),
-            ["crash S1 during a turn at 5.065 s", "crash S1 during a turn at 3.400 s, which this account omits"]
+            ["crash S1 during a turn at 5.065 s", "crash S1 during a turn at 3.400 s (not shown)"]
         );
     }
 }
