@@ -227,9 +227,10 @@ fn follow_tasks(
                 }
             }
             Event::Effect(Effect::Printed { .. }) if let all @ [.., call] = causing_calls() => {
-                if std::mem::replace(&mut previous_count, all.len()) != all.len() {
+                if all.len() != previous_count {
                     tasks.add_line(call.task, number);
                 }
+                previous_count = all.len();
             }
             Event::Effect(Effect::Exited { .. }) if let [.., call] = causing_calls() => {
                 found.last_actions.insert(number, tasks.last_actions(call.task));

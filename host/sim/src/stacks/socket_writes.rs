@@ -46,11 +46,14 @@ impl SocketWrite {
     }
 }
 
+/// Some writes, each with its writer.
+type Writes<T> = VecDeque<(SocketWrite, T)>;
+
 /// The latest writes of one machine, each with a description of its writer.
 #[derive(Debug)]
 pub struct SocketWrites<T> {
     /// The writes by the ports of their TCP connection, the earliest first.
-    by_ports: BTreeMap<Option<(u16, u16)>, VecDeque<(SocketWrite, T)>>,
+    by_ports: BTreeMap<Option<(u16, u16)>, Writes<T>>,
 }
 
 impl<T> Default for SocketWrites<T> {
