@@ -181,7 +181,7 @@ impl Debugger {
         json!({ "reason": reason, "description": description, "threadId": RUNNING_THREAD, "allThreadsStopped": true })
     }
 
-    /// Returns the moment after a step of a goroutine or thread. If that has no further line, the moment stays the same.
+    /// Returns the moment after a step of a goroutine or thread. Without a further line, the moment stays the same.
     fn step(&mut self, thread: usize, motion: Motion, direction: Direction) -> Result<Moment> {
         let from = if thread == RUNNING_THREAD { self.moment } else { self.view()?.moment_of_thread(thread)? };
 

@@ -37,7 +37,7 @@ impl Hook {
 
             ("net_http", "conn_.readRequest") | ("google.golang.org_grpc", "Server_.handleStream") => Self::Request,
             ("net_http", "response_.Write" | "response_.WriteHeader" | "response_.WriteString")
-            | ("google.golang.org_grpc", "Server_.sendResponse") => Self::Reply,
+            | ("google.golang.org_grpc", "Server_.sendResponse" | "serverStream_.SendMsg") => Self::Reply,
             ("net_http", "timeoutWriter_.Write" | "timeoutWriter_.WriteHeader") => Self::ReplyForParent,
 
             ("net_http", "persistConn_.roundTrip" | "http2serverConn_.writeFrameFromHandler")
