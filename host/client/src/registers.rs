@@ -552,7 +552,7 @@ impl Registers {
     }
 }
 
-/// Returns the text of a register's value. It depends on the number alone, so each client can check those of the others.
+/// Returns the text of a register's value. It depends on the number alone, so each client can check those of others.
 ///
 /// # Panics
 /// If the padding does not fit into memory.

@@ -59,8 +59,8 @@ pub struct BatchRequest {
     /// The part of the request for one `{key}`, and for its `{value}` in a write.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub item: Option<String>,
-    /// For `cas_many`: The part of `{conditions}` that compares one `{key}` with `{old}`, or with a captured version.
-    /// Without it, `item` must do that.
+    /// The part of `{conditions}` that compares one `{key}` with `{old}`, or with a captured version.
+    /// Only `cas_many` has it. Without it, `item` must do that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub condition: Option<String>,
     /// The text between two items or conditions. Default: `","`; `" "` for Redis.

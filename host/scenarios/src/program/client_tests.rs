@@ -61,7 +61,7 @@ fn a_request_of_the_setup_must_reach_each_server_that_it_names() {
     let mistake = |setup: &str, request: &str| {
         let text = format!(
             "nodes = 4\nvoters = 3\nprogram.go = '.'\nclient.protocol = 'http'\noperator.add = 'PUT /{{node}}'\n\
-             [setup]\n{setup}\n{LOGIN}{request}"
+             faults.members.every = '2s'\n[setup]\n{setup}\n{LOGIN}{request}"
         );
         Scenario::read("a", &text, None).err().map(|mistake| mistake.to_string()).unwrap_or_default()
     };
