@@ -117,6 +117,10 @@ impl SuccessForms {
                 return;
             }
             Reply::Done if action.is_conditional() && body.trim() == "0" => "0".into(),
+            // The reply to a batch can repeat its words for each key.
+            Reply::Done if action.is_conditional() && matches!(action, Action::Batch(_)) => {
+                String::from_iter(BTreeSet::from_iter(words(body))) + &status_codes(body)
+            }
             Reply::Done if action.is_conditional() => words(body).collect::<String>() + &status_codes(body),
             // The words do not count here, because a write can be "created" or "updated".
             Reply::Done => status_codes(body),
@@ -158,6 +162,8 @@ fn status_codes(body: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::batch::{Batch, KeySet};
+    use raftbox_scenario::BatchKind;
 
     #[test]
     fn a_body_can_contradict_its_status() {
@@ -179,7 +185,11 @@ mod tests {
 
     #[test]
     fn two_forms_of_success_are_a_mistake_until_a_refusal_is_understood() {
+        let keys = KeySet::from_iter([0, 1]);
+        let cas_many = Action::Batch(Batch::new(BatchKind::CasMany, keys, keys, 1));
         for (action, bodies, is_mistake) in [
+            (cas_many, [r#"[{"key": "k0"}]"#, r#"[{"key": "k0"}, {"key": "k1"}]"#], false),
+            (cas_many, ["[true, true]", "[true, false]"], true),
             (Action::Acquire(1), ["granted", "denied"], true),
             (Action::Cas(1, 2), ["1", "0"], true),
             (Action::Cas(1, 2), ["k0 was 7xx", "k1 was 8"], false),

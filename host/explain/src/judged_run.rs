@@ -405,6 +405,7 @@ mod tests {
             contradiction: Some(Contradiction {
                 culprit: 3,
                 instead: vec!["\"2\"".into(), "\"3\"".into()],
+                diagnosis: None,
                 conflict: vec![1, 2],
                 seen: vec![0],
             }),

@@ -1,4 +1,4 @@
-//! Tests that the account of a failure and the debugger follow a reply of `net/http` to the handler that has written it.
+//! Tests that the account of a failure and the debugger follow a reply of `net/http` to its handler.
 //!
 //! In `tests/programs/debugger/http`, a stalled disk makes the server lose a lease. The reply that says so leaves 30 ms
 //! after its `Write`. The client exits 40 ms later, and meanwhile gets other replies.

@@ -55,8 +55,8 @@ pub enum Kind {
     Other,
 }
 
-/// The circumstance in which a server has lacked a write. No text is a part of another, so that a table `[[known]]` with
-/// a whole headline accepts only that one.
+/// The circumstance in which a server has lacked a write. No text is a part of another, so that a table `[[known]]`
+/// with a whole headline accepts only that one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Path {
     /// The server that promised the write had heard from no other one since the request, and the lead has changed.

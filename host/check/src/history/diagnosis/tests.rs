@@ -1,3 +1,5 @@
+//! Tests the headline of each cause, on short stories of one key.
+
 use super::witnesses::{Change, Witness, Witnesses};
 use super::*;
 use crate::history::History;

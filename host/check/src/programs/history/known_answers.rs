@@ -69,10 +69,11 @@ impl KnownFailures {
 fn skip(operations: &mut Vec<Operation>, culprit: usize) {
     let culprit = operations[culprit].clone();
     let wrong_state = found_state(&culprit);
-    let is_on_key = |op: &Operation| op.key == culprit.key && op.returned_at() >= culprit.returned_at();
+    let answered_at = culprit.returned_at();
+    let is_on_key = |op: &Operation| op.key == culprit.key && op.returned_at() >= answered_at;
 
     let overwrites = operations.iter().filter(|op| is_on_key(op) && matches!(op.call, Call::Put(_) | Call::Delete));
-    let later_overwrites = overwrites.filter(|op| op.asked > culprit.returned_at());
+    let later_overwrites = overwrites.filter(|op| op.asked > answered_at);
     let repaired_at = later_overwrites.map(Operation::returned_at).min().unwrap_or(u64::MAX);
 
     for operation in operations.iter_mut().filter(|op| is_on_key(op)) {

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | the path of a kept file | a failure with its groups; an error if it has no result |
 //! | `search` | an error if the search as a whole has no result |
-//! | the property or test of each group, with the cause of a wrong answer | a failure with its command and its account |
+//! | the property, test or headline of each group | a failure with its command and its account |
 //!
 //! A *group* has failures that differ only in details. Its *account* lists the few events that led to one of
 //! them. A *kept file* is a regression test from `raftbox keep`. Known failures and passed tests get the cases of
