@@ -298,7 +298,7 @@ fn a_full_disk_takes_a_part_of_a_write() {
 }
 
 #[test]
-fn a_read_of_damaged_bytes_excuses_an_exit_until_a_later_write_is_synced() {
+fn a_read_of_damaged_bytes_excuses_an_exit_until_the_server_has_gone_on() {
     // At its first start, it saves 8 bytes. At the second, it makes some calls, and fails.
     let failures = |fault: &str, then: &str| {
         let body = format!(
@@ -325,9 +325,10 @@ fn a_read_of_damaged_bytes_excuses_an_exit_until_a_later_write_is_synced() {
         (rot, &[READ, READ, SYNC], 0),
         (rot, &[READ, READ, WRITE, SYNC, REWIND, READ], 0),
         (rot, &[READ, READ, WRITE, REWIND, READ, SYNC], 0),
+        (rot, &[READ, READ, WRITE, SYNC], 0),
         (rot, &[], 1),
         (rot, &[READ], 1),
-        (rot, &[READ, READ, WRITE, SYNC], 1),
+        (rot, &[READ, READ, WAIT_A_SECOND, WAIT_A_SECOND, WRITE, SYNC, WAIT_A_SECOND, WAIT_A_SECOND], 1),
         (rot, &[WRITE, WRITE, REWIND, READ], 1),
         ("do = 'backup'", &[READ, READ], 1),
     ] {

@@ -73,10 +73,14 @@ fn a_verdict_is_a_word_or_an_object() {
 /// Asserts that parsing the text of a violation gives back its fields. Old ledgers have only that text, and
 /// must group and explain the violation in the same way.
 fn assert_text_agrees(ruling: &Ruling) {
-    let Some(breach) = ruling.breach() else { return };
+    let Some(mut breach) = ruling.breach().cloned() else { return };
+    // Those ledgers have no cause of a wrong answer.
+    if let BreachKind::WrongAnswer { cause, .. } = &mut breach.kind {
+        *cause = None;
+    }
     let fields = |one: &Breach| (GroupKey::of(one), BTreeSet::from_iter(one.machines()), one.entry, one.term);
     let read = Breach::from_ledger_text(ruling.property, breach.moment(), &breach.to_string());
-    assert_eq!(fields(breach), fields(&read), "{breach}");
+    assert_eq!(fields(&breach), fields(&read), "{breach}");
 }
 
 /// The state of the run that a golden file describes.

@@ -59,6 +59,8 @@ pub enum Kind {
 /// with a whole headline accepts only that one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Path {
+    /// A leader has acknowledged the write, but had lost its lead since the request.
+    AcknowledgedAfterDeposal,
     /// The server that promised the write had heard from no other one since the request, and the lead has changed.
     Unconfirmed,
     /// Since the write, the server has installed a snapshot, or has taken one and restarted.
@@ -115,6 +117,7 @@ impl fmt::Display for Diagnosis {
         })?;
         f.write_str(match self.path {
             None => "",
+            Some(Path::AcknowledgedAfterDeposal) => ", which a deposed leader had acknowledged",
             Some(Path::Unconfirmed) => ", which no other server had confirmed",
             Some(Path::Snapshot) => " after a snapshot",
             Some(Path::Restart) => " after a restart",
@@ -165,6 +168,11 @@ impl<'a> Case<'a> {
             return appends::diagnose(self);
         }
 
+        if witnesses.is_some_and(|known| self.is_unseen_swap_of_deposed_leader(known)) {
+            let lost_write = Diagnosis::without_path(Kind::LostWrite, Some(self.culprit));
+            return Diagnosis { path: Some(Path::AcknowledgedAfterDeposal), ..lost_write };
+        }
+
         let Some(answer) = self.revealing_answer() else {
             return Diagnosis::without_path(Kind::WrongComparison, None);
         };
@@ -176,6 +184,14 @@ impl<'a> Case<'a> {
             Some(old_value) => old_value.diagnose(witnesses),
             None => Diagnosis::without_path(Kind::Other, None),
         }
+    }
+
+    /// Whether the culprit is a successful compare-and-set of a deposed leader, whose new value nobody ever finds.
+    fn is_unseen_swap_of_deposed_leader(&self, witnesses: &Witnesses) -> bool {
+        let new_state = written_state(self.culprit).filter(|_| !is_mismatch(self.culprit));
+        new_state.is_some()
+            && witnesses.was_deposed_during(self.culprit)
+            && self.on_key.iter().all(|op| found_state(op) != new_state)
     }
 
     /// Returns the answer that shows the wrong state. A failed compare-and-set shows none, but the next answer can.
@@ -206,7 +222,8 @@ impl<'a> Case<'a> {
                 Kind::MismatchTookEffect
             }
             Some(_) => Kind::RejectedWrite,
-            None => Kind::UnwrittenValue,
+            None if answer.call == Call::Get => Kind::UnwrittenValue,
+            None => Kind::WrongComparison,
         };
         Diagnosis::without_path(kind, attempt)
     }

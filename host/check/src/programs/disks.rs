@@ -17,7 +17,8 @@
 //! ```
 //!
 //! After a failed read or `open`, a process may exit even then. Its writes still work, and so they show no recovery: a
-//! server that gives up during its start often saves other files first, as dragonboat does.
+//! server that gives up during its start often saves other files first, as dragonboat does. The same holds after a read
+//! of damaged data, because a server can map or load a whole file, and check a record only when it needs that.
 //!
 //! After a failed write, a process may exit until it has saved that same file again, with a write in a later turn.
 //! Until the task that got the error ends the process, other tasks go on writing. In NATS, those are its other Raft
@@ -116,7 +117,7 @@ struct Disk {
     damage_at_boot: Option<DiskTrouble>,
     /// The last fault that the current process has encountered, while that excuses it.
     encountered: Option<EncounteredFault>,
-    /// The last read or `open` of the current process that has failed.
+    /// The last read or `open` of the current process that has failed, or has returned damaged data.
     failed_call: Option<DiskTrouble>,
     /// The file of the last write of the current process that has failed.
     unwritten: Option<UnwrittenFile>,
@@ -282,7 +283,10 @@ impl Disks {
             }
             Event::Effect(effect) if let Some(encounter) = DiskEncounter::of(effect) => match encounter {
                 DiskEncounter::NothingRead => disk.encountered = None,
-                DiskEncounter::ReadsDamage => disk.on_read_of_damage(),
+                DiskEncounter::ReadsDamage => {
+                    disk.on_read_of_damage();
+                    disk.failed_call = disk.damage_at_boot.or(disk.failed_call);
+                }
                 DiskEncounter::EarlierError => disk.encounter(DiskTrouble::FailedSync),
                 DiskEncounter::FailedRead => disk.on_failed_call(DiskTrouble::FailedRead),
                 DiskEncounter::FailedWrite => {

@@ -68,6 +68,8 @@ impl<'a> OldValue<'a> {
             .and_then(|state| self.case.write_of(state, self.latest_missed));
         let deciding_write = match kind {
             Kind::AppliedTwice => self.source,
+            // A delete has no value.
+            Kind::RejectedWrite => None,
             _ => missed_write.or(self.source),
         };
         Diagnosis { path, ..Diagnosis::without_path(kind, deciding_write) }
@@ -77,7 +79,7 @@ impl<'a> OldValue<'a> {
         let is_gone = !self.reappears(&|_| true);
         if self.source_spans_newer_write() {
             Kind::AppliedTwice
-        } else if is_gone && (self.has_missed_delete() || self.is_found_again(&|_| true)) {
+        } else if is_gone && (self.has_missed_delete() || self.persists()) {
             self.loss()
         } else {
             self.weakest_kind()
@@ -85,6 +87,31 @@ impl<'a> OldValue<'a> {
     }
 
     fn cause_by_witnesses(&self, witnesses: &Witnesses, witness: Witness) -> (Kind, Option<Path>) {
+        // The fate of a write explains the most, if no server shows its state again.
+        if !self.reappears(&|_| true) {
+            if self.promise().is_some_and(|promise| promise.call != Call::Get && witnesses.was_deposed_during(promise))
+            {
+                return (Kind::LostWrite, Some(Path::AcknowledgedAfterDeposal));
+            }
+            if self.was_unconfirmed(witnesses) {
+                return (Kind::LostWrite, Some(Path::Unconfirmed));
+            }
+            if self.state.is_none() && self.has_delete_rejected_by_leader(witnesses) {
+                return (Kind::RejectedWrite, None);
+            }
+        }
+
+        let leader = witness.prompted_by.filter(|peer| self.leadership(witnesses, *peer).is_some());
+        let deciders = Vec::from_iter([witness.server].into_iter().chain(leader));
+        let leadership = deciders.iter().find_map(|server| self.leadership(witnesses, *server));
+        if leadership.is_some_and(|(_, term)| witnesses.has_later_leader(term, self.period.end)) {
+            return (self.weakest_kind(), Some(Path::DeposedLeader));
+        }
+        self.cause_by_state(witnesses, witness, &deciders)
+    }
+
+    /// Returns the cause by the past of the answering server, and by its later answers.
+    fn cause_by_state(&self, witnesses: &Witnesses, witness: Witness, deciders: &[NodeId]) -> (Kind, Option<Path>) {
         let is_at_server = |op: &Operation| witnesses.server_of(op) == Some(witness.server);
         let is_alone = witnesses.by_entry.iter().flatten().all(|other| other.server == witness.server);
         let knew_newer_state = self.missed.iter().any(|op| is_at_server(op));
@@ -92,40 +119,22 @@ impl<'a> OldValue<'a> {
         let is_gone_at_server = !self.reappears(&is_at_server);
         let persists = self.is_found_again(&|op| is_alone || !is_at_server(op) || op.call != Call::Get);
         let is_final_read = witnesses.final_reads_after.is_some_and(|time| self.answer.asked > time);
-
-        let leader = witness.prompted_by.filter(|peer| self.leadership(witnesses, *peer).is_some());
-        let deciders = Vec::from_iter([witness.server].into_iter().chain(leader));
-        let leadership = deciders.iter().find_map(|server| self.leadership(witnesses, *server));
-
-        if is_gone && self.was_unconfirmed(witnesses) {
-            return (self.loss(), Some(Path::Unconfirmed));
-        }
-        let mut earlier_elections = witnesses.elections().filter(|(time, _)| *time < self.period.end);
-        if leadership.is_some_and(|(_, term)| earlier_elections.any(|(_, other)| other > term)) {
-            return (self.weakest_kind(), Some(Path::DeposedLeader));
-        }
+        let leadership = self.leadership(witnesses, witness.server);
 
         // A follower that answers by itself can lag for any reason, so its past explains only a step back.
         let must_be_current = is_alone || is_final_read || leadership.is_some() || witness.prompted_by.is_some();
         if (must_be_current || persists || knew_newer_state)
-            && let Some(path) = self.state_reset(witnesses, &deciders)
+            && let Some(path) = self.state_reset(witnesses, deciders)
         {
             let kind = if is_gone_at_server { self.loss() } else { self.weakest_kind() };
             return (kind, Some(path));
         }
 
-        let went_back = self.missed.iter().any(|op| op.call == Call::Get && is_at_server(op));
         let is_new_leader = leadership.is_some_and(|(elected_at, _)| elected_at >= self.period.start);
-        if must_be_current && self.source_spans_newer_write() {
+        let was_newer_value_read = self.missed.iter().any(|op| op.call == Call::Get) && !self.has_missed_delete();
+        let is_in_effect_again = self.state.is_some() && was_newer_value_read && is_gone && persists && !is_new_leader;
+        if is_in_effect_again || must_be_current && self.source_spans_newer_write() {
             return (Kind::AppliedTwice, None);
-        }
-        if is_gone && persists && !is_new_leader {
-            if self.state.is_none() && self.has_rejected_delete() {
-                return (Kind::RejectedWrite, None);
-            }
-            if self.state.is_some() && self.missed.iter().any(|op| op.call == Call::Get) && !self.has_missed_delete() {
-                return (Kind::AppliedTwice, None);
-            }
         }
         if !is_gone && is_gone_at_server && (is_final_read || self.stays_until_end(witnesses, &is_at_server)) {
             return (Kind::NeverCatchesUp, None);
@@ -133,13 +142,20 @@ impl<'a> OldValue<'a> {
 
         let knew_delete = self.has_missed_delete() && knew_newer_state;
         let is_lost = is_gone && (persists || is_final_read) || is_gone_at_server && knew_delete;
-        let kind = if is_lost { self.loss() } else { self.weakest_kind() };
-        let path = match (is_new_leader, went_back) {
-            (true, _) => Path::NewLeader,
-            (false, true) if !is_lost => Path::WentBack,
-            _ => Path::Running,
-        };
-        (kind, Some(path))
+        let went_back = self.missed.iter().any(|op| op.call == Call::Get && is_at_server(op));
+        match (is_lost, is_new_leader) {
+            // A delete is a write too, and a new leader lacks both for the same reasons.
+            (true, true) => (Kind::LostWrite, Some(Path::NewLeader)),
+            (true, false) => (self.loss(), Some(Path::Running)),
+            (false, true) => (self.weakest_kind(), Some(Path::NewLeader)),
+            (false, false) => (self.weakest_kind(), Some(if went_back { Path::WentBack } else { Path::Running })),
+        }
+    }
+
+    /// Returns the first operation that has shown the latest missed state.
+    fn promise(&self) -> Option<&'a Operation> {
+        let state = resulting_state(self.latest_missed);
+        self.missed.iter().copied().find(|op| resulting_state(op) == state)
     }
 
     fn has_missed_delete(&self) -> bool {
@@ -192,9 +208,18 @@ impl<'a> OldValue<'a> {
         source.returned_at() > self.latest_missed.returned_at() && self.case.on_key.iter().any(was_found)
     }
 
-    fn has_rejected_delete(&self) -> bool {
-        let period = self.latest_missed.asked..self.period.end;
-        self.case.failed_on_key.iter().any(|op| op.call == Call::Delete && period.contains(&op.asked))
+    /// Whether a leader has rejected a delete since the latest missed write began. Followers reject them all the time.
+    fn has_delete_rejected_by_leader(&self, witnesses: &Witnesses) -> bool {
+        let state = resulting_state(self.latest_missed).flatten();
+        let write = self.case.write_of(state, self.latest_missed).unwrap_or(self.latest_missed);
+        let deletes = self.case.failed_on_key.iter().filter(|op| op.call == Call::Delete && op.asked < self.period.end);
+        let mut late_deletes = deletes.filter(|op| witnesses.results.get(&op.asked) > Some(&write.asked));
+        let knows_leaders = witnesses.elections().next().is_some();
+        late_deletes.any(|op| if knows_leaders { witnesses.went_to_leader(op) } else { self.persists() })
+    }
+
+    fn persists(&self) -> bool {
+        self.is_found_again(&|_| true)
     }
 
     /// Returns the election and the term of a server that has led at the request of the answer, or at its reply.
@@ -204,9 +229,8 @@ impl<'a> OldValue<'a> {
 
     /// Whether a server has promised the latest missed state on its own, and has then restarted or been replaced.
     fn was_unconfirmed(&self, witnesses: &Witnesses) -> bool {
-        let state = resulting_state(self.latest_missed);
-        let Some(promise) = self.missed.iter().find(|op| resulting_state(op) == state) else { return false };
-        let Some(write) = self.case.write_of(state.flatten(), promise) else { return false };
+        let Some(promise) = self.promise() else { return false };
+        let Some(write) = self.case.write_of(resulting_state(promise).flatten(), promise) else { return false };
         let Some(Witness { server, heard_peer_at: Some(heard_at), .. }) = witnesses.of(promise) else { return false };
 
         // Without a log of the elections, a different server is the only sign of a new leader.

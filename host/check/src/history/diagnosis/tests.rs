@@ -23,6 +23,7 @@ fn headline(story: &str) -> String {
     for (number, word) in (0..).zip(story.split(' ')) {
         let asked = 2 * number + 1;
         let (word, origin) = word.split_once('@').unwrap_or((word, ""));
+        witnesses.results.insert(asked, asked + 1);
         witnesses.by_entry.extend([None, witness(origin, asked)]);
 
         if word == "pause" {
@@ -92,6 +93,7 @@ fn the_history_alone_gives_the_kind() {
         ("w1 r7", "a value that no client had written"),
         ("w1 r2 w2", "a value that no client had written"),
         ("w1 c1>2 c1>3 r3", "a compare-and-set missed the current value"),
+        ("w1 c7>2", "a compare-and-set missed the current value"),
         ("w1 m1>2 r1", "a compare-and-set missed the current value"),
         ("a1 a2 r1", "stale read"),
         ("a1 a2 r2", "lost write"),
@@ -124,7 +126,11 @@ fn the_servers_give_the_path() {
         ("lead1 w1@1 install2 d@1 r1@2<1 r@2", "stale read at a running server"),
         ("lead1 w1@1 d@1 r1@1", "a deleted value returns at a running server"),
         ("lead1 w1@1 w2@1 r2@1 r1@1 r1@2<1", "a write took effect twice"),
-        ("lead1 w1@1 !d r@1 r@2<1", "a rejected write took effect"),
+        ("lead1 w1@1 !d@1 lead2 r@2", "a rejected write took effect"),
+        ("lead1 w1@1 !d@3 lead2 r@2", "stale read at a new leader"),
+        ("lead1 w1@1 lead2 w2@1 r1@2", "lost write, which a deposed leader had acknowledged"),
+        ("lead1 w1@1 lead2 c7>2@1 r1@2", "lost write, which a deposed leader had acknowledged"),
+        ("lead1 w1@1 w2@1 lead2 r1@3<2", "stale read at a running server"),
         ("lead1 w1@1 w2@1 pause r1@2 r2@1", "a replica never catches up"),
         ("lead1 w1@1 w2@1 r1@2 r2@1 w3@1 r1@2", "a replica never catches up"),
         ("lead1 w1@1 w2@1 pause r1@2 r1@1", "lost write at a running server"),

@@ -4,7 +4,7 @@
 
 use crate::history::Operation;
 use raftbox_event::NodeId;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// The origin of one answer.
@@ -38,6 +38,8 @@ pub(crate) struct Witnesses {
     pub(crate) changes: Vec<(u64, NodeId, Change)>,
     /// The requests of the failed compare-and-sets whose replies have reported another value.
     pub(crate) mismatches: BTreeSet<u64>,
+    /// The time of the result of each request. A failed operation does not have it.
+    pub(crate) results: BTreeMap<u64, u64>,
     pub(crate) faults_end: u64,
     /// Set if reads may be stale until that time.
     pub(crate) final_reads_after: Option<u64>,
@@ -54,7 +56,7 @@ impl Witnesses {
     }
 
     pub(super) fn of(&self, operation: &Operation) -> Option<Witness> {
-        let index = usize::try_from(operation.returned_at()).ok()?.checked_sub(1)?;
+        let index = usize::try_from(*self.results.get(&operation.asked)?).ok()?.checked_sub(1)?;
         *self.by_entry.get(index)?
     }
 
@@ -64,6 +66,22 @@ impl Witnesses {
 
     pub(super) fn is_mismatch(&self, failed: &Operation) -> bool {
         self.mismatches.contains(&failed.asked)
+    }
+
+    /// Whether the server of an operation took itself for the leader at its request.
+    pub(super) fn went_to_leader(&self, operation: &Operation) -> bool {
+        self.server_of(operation).is_some_and(|server| self.leadership(server, operation.asked).is_some())
+    }
+
+    /// Whether the server of an operation led at its request, and a later term had a leader before its answer.
+    pub(super) fn was_deposed_during(&self, operation: &Operation) -> bool {
+        let leadership = self.server_of(operation).and_then(|server| self.leadership(server, operation.asked));
+        leadership.is_some_and(|(_, term)| self.has_later_leader(term, operation.returned_at()))
+    }
+
+    /// Whether a term after this one has had a leader before an entry.
+    pub(super) fn has_later_leader(&self, term: u64, before: u64) -> bool {
+        self.elections().any(|(time, other)| time < before && other > term)
     }
 
     /// Returns the time of the first such change of a server in a period.

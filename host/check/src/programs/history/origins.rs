@@ -94,9 +94,10 @@ impl PrintedHistory {
     /// Returns the servers behind the answers, with the snapshots that their facts report.
     pub(super) fn witnesses(&self, run: &Run<'_>) -> Witnesses {
         let entries_before = |at: Micros| self.entries.partition_point(|entry| entry.moment.at < at) as u64;
-        let mismatches = edn::printed_requests(&self.text()).into_iter().filter(|request| request.is_mismatch);
+        let requests = edn::printed_requests(&self.text());
         let mut witnesses = Witnesses {
-            mismatches: mismatches.map(|request| request.line).collect(),
+            mismatches: requests.iter().filter(|request| request.is_mismatch).map(|request| request.line).collect(),
+            results: requests.iter().filter_map(|request| Some((request.line, request.result_line?))).collect(),
             faults_end: entries_before(run.clients.faults_end),
             final_reads_after: self.final_reads_after.map(entries_before),
             ..self.origins.witnesses.clone()
