@@ -48,8 +48,17 @@ pub fn follow<'a, E: Engine<Turn>>(
 ) -> Result<ValuePath, Abort> {
     let search = Search::new(value, stored_form);
     let name = shown(&value.write.value);
-    let network = format!("{name} {}", Arrivals::collect(events(), end).describe(&search, value.servers));
-    let copies = Copies::collect(&mut world, events(), end, &search)?;
-    let disks = copies.and_then(|copies| copies.describe(&search, value.servers));
+    let arrivals = Arrivals::collect(events(), end).describe(&search, value);
+    let copies = Copies::collect(&mut world, events(), end, &search)?.filter(Copies::has_writes);
+    let mut disks = copies.as_ref().and_then(|copies| copies.describe(&search, value.servers));
+
+    let network = match (arrivals, &disks) {
+        (Some(arrivals), _) => {
+            disks = disks.or(copies.map(|_| "raftbox cannot see it in the files".into()));
+            format!("{name} {arrivals}")
+        }
+        (None, Some(_)) => format!("raftbox cannot see {name} in the network: {}", search.obstacles()),
+        (None, None) => format!("raftbox cannot see {name}: {}", search.obstacles()),
+    };
     Ok(ValuePath { network, disks })
 }

@@ -74,8 +74,8 @@ fn a_write_that_went_nowhere_is_told_from_one_that_raftbox_cannot_see() {
 
 #[test]
 fn the_hint_of_stale_reads_needs_a_run_that_passes_with_that_key() {
-    for (flaws, has_hint) in [("reads-behind", true), ("reads-behind forgets", false)] {
-        let summary = search(&cluster(flaws, &format!("{HTTP}{CRASH}")), "--seeds 0..2");
+    for (flaws, has_hint) in [("reads-behind", true), ("reads-behind rejects-late", false)] {
+        let summary = search(&cluster(flaws, HTTP), "--seeds 0..4");
         let accounts = summary["accounts"].as_array().unwrap();
         assert!(causes(&summary).iter().any(|cause| cause.starts_with("stale read")), "{summary}");
         assert_eq!(accounts.iter().any(|account| account["hint"].to_string().contains("stale_reads")), has_hint);
@@ -100,9 +100,9 @@ fn a_known_cause_hides_no_other_one_in_a_search_a_report_or_a_merge() {
         assert!(said.contains(cause) && merged.contains(cause), "{said}{merged}");
     }
 
-    // Each seed has both bugs, so the check must go on after the known one.
+    // In seed 0, the check must go on after the known wrong answer.
     let (_, said, code) = run(&table(deleted), "");
-    assert!(code == 1 && said.contains("8 seeds: linearizability") && said.contains(rejected), "{said}");
+    assert!(code == 1 && said.contains("first in seed 0") && said.contains("✗ seed 0: linearizability"), "{said}");
     assert_eq!(run(&(table(deleted) + &table(rejected)), "").2, 0);
     assert_eq!(run(&table("no order of the operations explains this answer"), "").2, 0);
 }
@@ -115,7 +115,7 @@ fn a_retry_of_the_adapter_gives_no_result_and_hides_no_bug() {
         ("hangs-up drops-writes", 1, "at a running server"),
         ("", 0, "ok"),
     ] {
-        let (said, code) = command_in(cluster(flaws, &adapter()), "test c.toml --seeds 0..3");
+        let (said, code) = command_in(&cluster(flaws, &adapter()), "test c.toml --seeds 0..3");
         let words = Vec::from_iter(said.split_whitespace()).join(" ");
         assert!(code == expected_code && words.contains(text), "{flaws}: exit code {code}\n{said}");
     }

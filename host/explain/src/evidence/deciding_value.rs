@@ -24,6 +24,8 @@ pub struct DecidingValue {
     pub write: WrittenValue,
     /// All writes of the run, in order.
     pub all_writes: Vec<WrittenValue>,
+    /// The server that has answered the write, if one has.
+    pub receiver: Option<NodeId>,
     /// The number of servers.
     pub servers: NodeId,
 }
@@ -43,8 +45,8 @@ impl Evidence {
     #[must_use]
     pub fn deciding_value(&self) -> Option<DecidingValue> {
         let began = EventNumber::new(self.contradiction.as_ref()?.diagnosis?.deciding_write?);
-        let operation = &self.operation(began)?.operation;
-        if !self.has_programs || operation.on_collection().is_some() {
+        let deciding = self.operation(began)?;
+        if !self.has_programs || deciding.operation.on_collection().is_some() {
             return None;
         }
 
@@ -59,6 +61,7 @@ impl Evidence {
         }
         let write = all_writes.iter().find(|write| write.began == began)?.clone();
         let is_unique = all_writes.iter().filter(|other| other.value == write.value).count() == 1;
-        is_unique.then_some(DecidingValue { write, all_writes, servers: self.servers })
+        let receiver = self.answering_servers(deciding).first().copied();
+        is_unique.then_some(DecidingValue { write, all_writes, receiver, servers: self.servers })
     }
 }

@@ -43,7 +43,7 @@ impl Evidence {
     }
 
     /// Returns the server that sent the answer to an operation, and then those whose reply it passed on.
-    fn answering_servers(&self, op: &TimedOperation) -> Vec<NodeId> {
+    pub(super) fn answering_servers(&self, op: &TimedOperation) -> Vec<NodeId> {
         let guest = self.guest_reply(op).map(|reply| reply.server);
         self.exchange(op).hops.iter().map(|hop| hop.reply.from).chain(guest).collect()
     }

@@ -128,7 +128,7 @@ pub struct FailureAccount {
 pub struct ValuePath {
     /// The value, and the servers that it has reached.
     pub network: String,
-    /// The files that have held it. It is `None` if the servers write none, or if the run cannot be repeated.
+    /// The files that have held it. It is `None` if there is nothing to say about them.
     pub disks: Option<String>,
 }
 

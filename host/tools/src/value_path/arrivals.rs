@@ -2,6 +2,7 @@
 
 use super::search::Search;
 use raftbox_event::{Cause, Effect, Event, EventNumber, MessageName, NodeId, is_server, names};
+use raftbox_explain::evidence::DecidingValue;
 use raftbox_observe::Observed;
 use raftbox_observe::streams::{Stream, Streams};
 use raftbox_sim::stacks::Events;
@@ -34,37 +35,37 @@ impl Arrivals {
         arrivals
     }
 
-    /// Returns the rest of a sentence that begins with the value.
-    pub(super) fn describe(&self, search: &Search<'_>, servers: NodeId) -> String {
+    /// Returns the rest of a sentence that begins with the value, or `None` if no packet shows it.
+    pub(super) fn describe(&self, search: &Search<'_>, value: &DecidingValue) -> Option<String> {
         let to_servers = self.streams.all.iter().filter(|stream| is_server(stream.to));
         let (from_peers, from_clients): (Vec<_>, Vec<_>) = to_servers.partition(|stream| is_server(stream.from));
-
-        let by_clients = self.count(search, &from_clients);
+        let by_clients = self.count(search, &from_clients).unwrap_or_default();
         let by_peers = self.count(search, &from_peers);
         let sees_peers = from_peers.is_empty() || by_peers.is_some() || search.has_control_in(&bytes_of(&from_peers));
+        let by_peers = by_peers.unwrap_or_default();
 
-        let mut parts = Vec::new();
+        // A request can have the key far from a short value. Its answer still shows that it has arrived.
+        let unseen_receiver = value.receiver.filter(|_| by_clients.is_empty());
+        let mut parts = Vec::from_iter(unseen_receiver.map(|server| format!("S{server} from the client")));
         for (counts, sender) in [(&by_clients, "the client"), (&by_peers, "another server")] {
-            if let Some(counts) = counts.as_ref().filter(|counts| !counts.is_empty()) {
+            if !counts.is_empty() {
                 parts.push(format!("{} from {sender}", describe_counts(counts)));
             }
         }
-        let obstacles = search.obstacles();
-        if parts.is_empty() {
-            return format!("cannot be followed in the network: {obstacles}");
+        if parts.is_empty() || (by_clients.is_empty() && !sees_peers) {
+            return None;
         }
 
         let mut text = format!("reached {}", parts.join(", and "));
-        let has_got = |node: &NodeId| [&by_clients, &by_peers].into_iter().flatten().any(|all| all.contains_key(node));
-        let others = Vec::from_iter((1..=servers).filter(|node| !has_got(node)));
+        let has_got =
+            |node| unseen_receiver == Some(node) || by_clients.contains_key(&node) || by_peers.contains_key(&node);
+        let others = Vec::from_iter((1..=value.servers).filter(|node| !has_got(*node)));
         if !sees_peers {
-            text += &format!("; raftbox cannot see it between the servers: {obstacles}");
-        } else if by_clients.is_none() {
-            text += "; raftbox cannot see it in the client's request";
-        } else if !others.is_empty() {
+            text += &format!("; raftbox cannot see it between the servers: {}", search.obstacles());
+        } else if !others.is_empty() && (unseen_receiver.is_some() || !by_clients.is_empty()) {
             text += &format!(", but not {}", server_names(&others));
         }
-        text
+        Some(text)
     }
 
     /// Returns the number of arrivals at each server, or `None` if the value was not even sent in these streams.

@@ -146,20 +146,18 @@ impl Copies {
         }
     }
 
-    /// Returns the sentence about the disks, or `None` if no server has written a file.
+    /// Whether any server has written a file.
+    pub(super) fn has_writes(&self) -> bool {
+        !self.writes.is_empty()
+    }
+
+    /// Returns the sentence about the disks, or `None` if they show neither the value nor a control.
     pub(super) fn describe(&self, search: &Search<'_>, servers: NodeId) -> Option<String> {
-        if self.writes.is_empty() {
-            return None;
-        }
         let medium = Vec::from_iter(self.writes.iter().map(Vec::as_slice));
         let sightings = Vec::from_iter(self.copies.iter().map(|copy| (&copy.form, copy.written.number())));
         let forms = search.trusted_forms(&search.target, &sightings, &medium);
         if forms.is_empty() {
-            return Some(if search.has_control_in(&medium) {
-                "no server wrote it to a file".into()
-            } else {
-                "raftbox cannot see it in the files".into()
-            });
+            return search.has_control_in(&medium).then(|| "no server wrote it to a file".into());
         }
 
         // Servers with the same fate share a clause.

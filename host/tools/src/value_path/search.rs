@@ -209,7 +209,7 @@ mod tests {
             is_acknowledged: true,
         };
         let all_writes = Vec::from_iter((0..).zip(values).map(write));
-        let value = DecidingValue { write: all_writes.last().unwrap().clone(), all_writes, servers: 1 };
+        let value = DecidingValue { write: all_writes.last().unwrap().clone(), all_writes, receiver: None, servers: 1 };
 
         let search = Search::new(&value, &<[u8]>::to_vec);
         let candidates = search.candidates(&search.target, medium.as_bytes());

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! Instead, the old state can *persist*: a compare-and-set succeeds on it, or a further answer has it. Among several
-//! servers, that answer must come from another one, since a single server may just lag.
+//! servers, that answer must come from another one that should be current, since followers may just lag.
 //!
 //! The *deciders* of an answer are its server, and the leader if that server has replied right after the leader's
 //! packet. It may have passed the request on.
@@ -117,7 +117,8 @@ impl<'a> OldValue<'a> {
         let knew_newer_state = self.missed.iter().any(|op| is_at_server(op));
         let is_gone = !self.reappears(&|_| true);
         let is_gone_at_server = !self.reappears(&is_at_server);
-        let persists = self.is_found_again(&|op| is_alone || !is_at_server(op) || op.call != Call::Get);
+        let is_second_opinion = |op: &Operation| !is_at_server(op) && self.is_from_informed_server(witnesses, op);
+        let persists = self.is_found_again(&|op| is_alone || op.call != Call::Get || is_second_opinion(op));
         let is_final_read = witnesses.final_reads_after.is_some_and(|time| self.answer.asked > time);
         let leadership = self.leadership(witnesses, witness.server);
 
@@ -150,6 +151,13 @@ impl<'a> OldValue<'a> {
             (false, true) => (self.weakest_kind(), Some(Path::NewLeader)),
             (false, false) => (self.weakest_kind(), Some(if went_back { Path::WentBack } else { Path::Running })),
         }
+    }
+
+    /// Whether the server of a read leads, has just heard from another one, or has shown a missed state.
+    fn is_from_informed_server(&self, witnesses: &Witnesses, read: &Operation) -> bool {
+        let Some(Witness { server, prompted_by, .. }) = witnesses.of(read) else { return false };
+        let has_shown_missed_state = self.missed.iter().any(|op| witnesses.server_of(op) == Some(server));
+        prompted_by.is_some() || has_shown_missed_state || witnesses.went_to_leader(read)
     }
 
     /// Returns the first operation that has shown the latest missed state.
@@ -227,19 +235,20 @@ impl<'a> OldValue<'a> {
         witnesses.leadership(server, self.period.end).or_else(|| witnesses.leadership(server, self.answer.asked))
     }
 
-    /// Whether a server has promised the latest missed state on its own, and has then restarted or been replaced.
+    /// Whether a server has promised the latest missed state on its own, and has then been replaced.
     fn was_unconfirmed(&self, witnesses: &Witnesses) -> bool {
         let Some(promise) = self.promise() else { return false };
         let Some(write) = self.case.write_of(resulting_state(promise).flatten(), promise) else { return false };
         let Some(Witness { server, heard_peer_at: Some(heard_at), .. }) = witnesses.of(promise) else { return false };
 
-        // Without a log of the elections, a different server is the only sign of a new leader.
+        // Without a log of the elections, the write may only be slow to spread, until its own server lacks it.
         let since_write = write.asked..self.period.end;
-        let has_other_leader = match witnesses.elections().next() {
+        let is_at_writer = |op: &Operation| witnesses.server_of(op) == Some(server);
+        let is_replaced = match witnesses.elections().next() {
             Some(_) => witnesses.elections().any(|(time, _)| since_write.contains(&time)),
-            None => witnesses.server_of(self.answer) != Some(server),
+            None => !is_at_writer(self.answer) && self.is_found_again(&is_at_writer),
         };
-        heard_at < write.asked && has_other_leader
+        heard_at < write.asked && is_replaced
     }
 
     /// Returns the way in which one of these servers has replaced its state since the first missed write.

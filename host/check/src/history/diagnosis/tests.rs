@@ -117,6 +117,8 @@ fn the_servers_give_the_path() {
         ("lead1 w1@1 w2@1 lead2 r1@2 r2@2", "stale read at a new leader"),
         ("lead1 w1@1 w2@1 lead2 r1@2 r1@3<2", "lost write at a new leader"),
         ("lead1 w1@1 w2@1. lead2 start2 r1@2", "lost write, which no other server had confirmed"),
+        ("w1@1 w2@1. r1@2 r1@3", "stale read at a running server"),
+        ("w1@1 w2@1. r1@2 r1@1", "lost write, which no other server had confirmed"),
         ("lead1 w1@1 w2@1. r1@2", "stale read at a running server"),
         ("lead1 w1@1 take1 w2@1 start1 r1@1", "lost write after a restart"),
         ("w1@2 w2@1 start1 r1@1", "lost write after a restart"),
