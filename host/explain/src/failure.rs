@@ -135,6 +135,8 @@ impl FailureAccount {
         chain.blame(server);
         let asked = levers::mark_asked_steps(&mut chain, evidence.stalls_work_at(breach));
 
+        let false_reply = answers::write_with_false_reply(evidence).filter(|_| is_about_answers(property));
+
         // The lines were chosen by their importance, but are read in the order of time.
         let Chain { mut lines, suspect, spans, samples, hint, age_of_loss, .. } = chain;
         lines.sort_by_key(|line| line.event);
@@ -150,6 +152,7 @@ impl FailureAccount {
             samples,
             asked,
             hint,
+            false_reply: false_reply.map(|write| write.last_event().number()),
             may_pass_with_stale_reads: answers::may_pass_with_stale_reads(evidence, breach),
             suspect,
             crashes_in_turns: evidence.crashes_in_turns(),

@@ -100,6 +100,11 @@ fn a_known_cause_hides_no_other_one_in_a_search_a_report_or_a_merge() {
         assert!(said.contains(cause) && merged.contains(cause), "{said}{merged}");
     }
 
+    // The debugger begins at the false rejection, and not at the read that reveals it.
+    let rejection = said.lines().find(|line| line.contains("S1 rejects")).unwrap_or_else(|| panic!("{said}"));
+    let (_, moment) = rejection.trim_end_matches(']').rsplit_once('[').unwrap();
+    assert!(said.contains(&format!(" at {moment}\n")), "{said}");
+
     // In seed 0, the check must go on after the known wrong answer.
     let (_, said, code) = run(&table(deleted), "");
     assert!(code == 1 && said.contains("first in seed 0") && said.contains("✗ seed 0: linearizability"), "{said}");
@@ -115,7 +120,8 @@ fn a_retry_of_the_adapter_gives_no_result_and_hides_no_bug() {
         ("hangs-up drops-writes", 1, "at a running server"),
         ("", 0, "ok"),
     ] {
-        let (said, code) = command_in(&cluster(flaws, &adapter()), "test c.toml --seeds 0..3");
+        let folder = cluster(flaws, &adapter());
+        let (said, code) = command_in(&folder, "test c.toml --seeds 0..3");
         let words = Vec::from_iter(said.split_whitespace()).join(" ");
         assert!(code == expected_code && words.contains(text), "{flaws}: exit code {code}\n{said}");
     }

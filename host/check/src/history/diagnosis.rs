@@ -89,6 +89,13 @@ pub struct Diagnosis {
 }
 
 impl Diagnosis {
+    /// Whether the reply to the deciding write was already false. The wrong answer then only reveals that.
+    #[must_use]
+    pub fn blames_reply_to_write(&self) -> bool {
+        matches!(self.kind, Kind::RejectedWrite | Kind::MismatchTookEffect)
+            || matches!(self.path, Some(Path::AcknowledgedAfterDeposal | Path::Unconfirmed))
+    }
+
     /// Diagnoses a counterexample of these `operations` from the history alone. The `failed` ones did not happen.
     #[must_use]
     pub fn of(operations: &[Operation], failed: &[Operation], found: &Counterexample) -> Self {

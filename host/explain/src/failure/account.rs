@@ -113,6 +113,9 @@ pub struct FailureAccount {
     /// The server whose faults probably matter. Further runs test whether the failure needs them.
     #[serde(skip)]
     pub suspect: Option<NodeId>,
+    /// The step with a false reply to a write, if the violation only reveals that.
+    #[serde(skip)]
+    pub(super) false_reply: Option<EventNumber>,
     /// Whether it is worth a run with the key `stale_reads`.
     #[serde(skip)]
     pub may_pass_with_stale_reads: bool,

@@ -20,7 +20,7 @@ use super::{losses, snapshots};
 use crate::evidence::{Category, DescribedIncident};
 use crate::evidence::{Evidence, TimedOperation};
 use crate::phrases::node_names;
-use raftbox_check::history::diagnosis::Kind;
+use raftbox_check::history::diagnosis::{Diagnosis, Kind};
 use raftbox_check::history::{Call, shown};
 use raftbox_check::{Breach, Contradiction, LINEARIZABILITY};
 use raftbox_event::{EventNumber, NodeId};
@@ -109,6 +109,10 @@ pub(super) fn explain(chain: &mut Chain<'_>) -> Option<WrongAnswer> {
         chain.add_operation(op, server);
     }
 
+    if let Some(write) = write_with_false_reply(evidence) {
+        chain.add_operation(write, None);
+    }
+
     // A request that a server sends again can overwrite a newer value.
     let repeats: Vec<_> =
         missed.iter().copied().chain(source).flat_map(|op| evidence.repeated_requests(op, answered)).collect();
@@ -139,6 +143,12 @@ pub(super) fn explain(chain: &mut Chain<'_>) -> Option<WrongAnswer> {
     }
 
     Some(WrongAnswer { server, sentence: describe_violation(evidence, culprit, source, server) })
+}
+
+/// Returns the write whose reply was false, if the wrong answer only reveals that.
+pub(super) fn write_with_false_reply(evidence: &Evidence) -> Option<&TimedOperation> {
+    let diagnosis = evidence.contradiction.as_ref()?.diagnosis.filter(Diagnosis::blames_reply_to_write)?;
+    evidence.operation(EventNumber::new(diagnosis.deciding_write?))
 }
 
 /// Whether a violation is a stale read, and the client has a key that allows those. Only another run can confirm that.

@@ -33,9 +33,11 @@ impl FailureAccount {
     pub(super) fn first_question(&self) -> Option<String> {
         let command = self.debugger.as_ref()?;
 
-        // Prefer the step that broke the rule, then the one that shows its harm, and then the last one with a stack.
+        // Prefer the step that broke the rule, then a false reply, then the harm, and then the last one with a stack.
         let with_moments = || self.chain.iter().filter(|step| step.moment_name.is_some());
-        let marked_step = with_moments().find(|step| step.is_wrong()).or(with_moments().find(|step| step.is_harm));
+        let wrong_step = with_moments().find(|step| step.is_wrong());
+        let false_reply = with_moments().find(|step| Some(step.event_number()) == self.false_reply);
+        let marked_step = wrong_step.or(false_reply).or(with_moments().find(|step| step.is_harm));
         let step_with_source = with_moments().rfind(|step| !step.source.is_empty());
         let moment = marked_step.or(step_with_source).and_then(|step| step.moment_name.as_deref());
 

@@ -70,6 +70,7 @@ impl<'a> OldValue<'a> {
             Kind::AppliedTwice => self.source,
             // A delete has no value.
             Kind::RejectedWrite => None,
+            Kind::LostWrite => missed_write,
             _ => missed_write.or(self.source),
         };
         Diagnosis { path, ..Diagnosis::without_path(kind, deciding_write) }

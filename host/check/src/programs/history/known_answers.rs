@@ -66,7 +66,7 @@ impl KnownFailures {
 }
 
 /// Sets aside the wrong answer of the operation at an index, with its possible consequences.
-fn skip(operations: &mut Vec<Operation>, culprit: usize) {
+fn skip(operations: &mut [Operation], culprit: usize) {
     let culprit = operations[culprit].clone();
     let wrong_state = found_state(&culprit);
     let answered_at = culprit.returned_at();
