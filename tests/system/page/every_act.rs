@@ -103,8 +103,9 @@ impl Page<'_> {
             Of::Message => format!("Message {}", self.first_message()),
         };
         if let (Of::Node(node), By::Mouse | By::Touch) = (of, by) {
-            self.eval("if ($('#more')) $('#close-more').click()");
+            self.eval("if ($('#more')) $('#close-more').click(); await turn()");
             self.press(by, &format!("[data-node='{node}']"));
+            self.eval("await until('opened the menu', () => $('#node-menu :last-child'))");
             self.press(by, "#node-menu :last-child");
         } else if let (Of::Message, By::Mouse | By::Touch) = (of, by) {
             self.first_message();
