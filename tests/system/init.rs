@@ -258,16 +258,21 @@ fn a_grpc_service_gets_the_skeleton_of_an_adapter() {
 fn the_server_can_be_in_any_module_of_the_project() {
     needs_go();
     let dockerfile = "FROM golang\nCOPY . /src\nRUN cd /src/store && go build -o /kv .\nCMD [\"/kv\"]\n";
-    let project = folder_with(&[("Dockerfile", dockerfile)]);
-    for module in ["load", "store"] {
-        let go_mod = format!("module {module}\n\ngo 1.25\n");
-        let main = format!("package main\n\nimport _ \"{module}/raft\"\n\nfunc main() {{}}\n");
-        let files = [("go.mod", &*go_mod), ("main.go", &main), ("raft/raft.go", "package raft\n")];
-        write_files(&project.path().join(module), &files);
+    // The other module has Raft too. Without a Dockerfile, the choice is a guess.
+    for (other_folder, files, is_guess) in [("bench", &[("Dockerfile", dockerfile)][..], false), (".", &[], true)] {
+        let project = folder_with(files);
+        for (module, folder) in [("bench", other_folder), ("store", "store")] {
+            let go_mod = format!("module {module}\n\ngo 1.25\n");
+            let main = format!("package main\n\nimport _ \"{module}/raft\"\n\nfunc main() {{}}\n");
+            let files = [("go.mod", &*go_mod), ("main.go", &main), ("raft/raft.go", "package raft\n")];
+            write_files(&project.path().join(folder), &files);
+        }
+
+        let (report, _) = command_in(&project, "init");
+        let file = cluster_file(&project);
+        assert!(file.lines().any(|line| line.starts_with("go = ") && line.contains("store")), "{file}{report}");
+        assert_eq!(file.contains("TODO: Check that this is the server"), is_guess, "{file}");
     }
-    let (report, _) = command_in(&project, "init");
-    let file = fs::read_to_string(project.path().join("cluster.toml")).unwrap();
-    assert!(file.lines().any(|line| line.starts_with("go = ") && line.contains("store")), "{file}{report}");
 }
 
 #[test]

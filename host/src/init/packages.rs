@@ -15,6 +15,7 @@ use raftbox_scenario::Source;
 use raftbox_tools::error::wrong;
 use serde::Deserialize;
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -97,16 +98,18 @@ pub(crate) fn required_raft_library(folder: &Path) -> Option<String> {
 impl Package {
     /// Returns the programs in the current folder and below it.
     ///
-    /// If the folder's own manifest has a program with Raft, it reads no other one. Otherwise it reads them all,
-    /// because the first one can belong to a benchmark or an example.
+    /// It reads each manifest, because even a program with Raft in the folder's own one can be a benchmark.
     pub(super) fn find_all() -> Result<Vec<Self>, Error> {
         let root = std::env::current_dir()?.canonicalize()?;
         let mut packages = Vec::new();
         let mut first_error = None;
+        let mut listed_members = BTreeSet::new();
         for manifest in find_files(&|name| matches!(name, "go.mod" | "Cargo.toml")) {
-            let is_own = normalize(&manifest).components().count() == 1;
-            let listed =
-                if manifest.ends_with("go.mod") { list_go(&manifest) } else { list_rust(&root.join(manifest)) };
+            let listed = if manifest.ends_with("go.mod") {
+                list_go(&manifest)
+            } else {
+                list_rust(&root.join(normalize(&manifest)), &mut listed_members)
+            };
             let listed = listed.unwrap_or_else(|error| {
                 first_error.get_or_insert(error);
                 Vec::new()
@@ -120,9 +123,6 @@ impl Package {
                 if !packages.contains(&package) {
                     packages.push(package);
                 }
-            }
-            if is_own && packages.iter().any(|package| !package.libraries.is_empty()) {
-                return Ok(packages);
             }
         }
 
@@ -154,7 +154,7 @@ impl Package {
         let mentions = |words: &[&str]| words.iter().any(|word| self.name.contains(word));
         (
             self.libraries.is_empty(),
-            mentions(&["bench", "cli", "ctl", "test"]),
+            mentions(&["bench", "cli", "ctl", "example", "test", "tool"]),
             self.flags.iter().any(|flag| flag == "--example"),
             Reverse(mentions(&["server", "node"])),
             self.folder.components().count(),
@@ -337,8 +337,13 @@ struct Target {
     required_features: Vec<String>,
 }
 
-/// Returns the binaries and examples of a cargo workspace.
-fn list_rust(manifest: &Path) -> Result<Vec<Package>, Error> {
+/// Returns the binaries and examples of a cargo workspace, and adds the manifests of its members to `listed_members`.
+/// It returns nothing for one of those manifests, because each would give the whole workspace again.
+fn list_rust(manifest: &Path, listed_members: &mut BTreeSet<PathBuf>) -> Result<Vec<Package>, Error> {
+    if listed_members.contains(manifest) {
+        return Ok(Vec::new());
+    }
+
     // In another folder, rustup does not look for the toolchain that the project pins.
     let mut command = Command::new("cargo");
     command.args(["metadata", "--no-deps", "--format-version=1", "--manifest-path"]).arg(manifest);
@@ -348,6 +353,8 @@ fn list_rust(manifest: &Path) -> Result<Vec<Package>, Error> {
 
     let mut packages = Vec::new();
     for member in &workspace.packages {
+        listed_members.insert(member.manifest_path.clone());
+
         // A library from outside the workspace is preferred.
         let [foreign, own] = workspace.dependencies_of(member);
         let store_without_checksums = stores::without_checksums(&foreign);
