@@ -113,8 +113,7 @@ fn hop_ending_with<'a>(traffic: &'a Traffic, last_packet: &'a Message, since: Ev
     let last = from_client.clone().next_back()?;
 
     // If the reply is lost, TCP sends the request again. The server has worked on the first copy.
-    let is_copy = |message: &&Message| message.sequence.is_some() && message.sequence == last.sequence;
-    let request = from_client.clone().find(is_copy).unwrap_or(last);
+    let request = from_client.clone().find(|message| message.is_copy_of(last)).unwrap_or(last);
 
     // Unreadable data need not be the request: gRPC answers pings, for example. Then each earlier packet can be it.
     let earliest = if request.content.is_some() { request } else { from_client.next()? };

@@ -73,6 +73,11 @@ impl Message {
         [sender.min(receiver), sender.max(receiver)]
     }
 
+    /// Whether both carry the same segment of data on one connection, as they do if TCP repeats a lost one.
+    pub(super) fn is_copy_of(&self, other: &Self) -> bool {
+        self.has_data && self.from == other.from && self.sequence.is_some() && self.sequence == other.sequence
+    }
+
     /// Whether both messages are readable, and say the same.
     pub(super) fn has_same_content(&self, other: &Self) -> bool {
         self.content.is_some() && self.content == other.content

@@ -215,13 +215,7 @@ impl Traffic {
         let on_connection = earlier
             .filter(|other| other.connection() == message.connection())
             .take_while(|other| other.purpose != Purpose::Connect);
-        let is_copy = |other: &&Message| {
-            other.from == message.from
-                && other.has_data
-                && other.sequence.is_some()
-                && other.sequence == message.sequence
-        };
-        on_connection.filter(is_copy).last().unwrap_or(message).sent
+        on_connection.filter(|other| other.is_copy_of(message)).last().unwrap_or(message).sent
     }
 
     /// Whether a machine has asked another one for a connection in some events.

@@ -8,6 +8,7 @@ use crate::errno::{Errno, SyscallResult};
 use crate::files::pipes::PipeEnd;
 use crate::memory::Buffer;
 use crate::net::tcp::SocketId;
+use raftbox_abi::boundary::SECTOR;
 use raftbox_event::SyncedBytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,9 +23,6 @@ pub(crate) const STANDARD_STREAMS: u32 = 3;
 
 /// The [`OpenFile::open_id`] of the root folder that a process starts with.
 const ROOT_OPEN_ID: u64 = 0;
-
-/// The alignment that `O_DIRECT` demands.
-const SECTOR_BYTES: u64 = 512;
 
 /// The flags of an open file, with the numbers of WASI.
 pub(crate) mod fdflags {
@@ -118,7 +116,7 @@ impl OpenFile {
             return Ok(());
         }
 
-        let is_aligned = |number: u64| number.is_multiple_of(SECTOR_BYTES);
+        let is_aligned = |number: u64| number.is_multiple_of(SECTOR);
         let are_buffers_aligned =
             buffers.iter().all(|buffer| is_aligned(buffer.ptr.address().into()) && is_aligned(buffer.len.into()));
         if are_buffers_aligned && is_aligned(offset) { Ok(()) } else { Err(Errno::Invalid.into()) }

@@ -7,20 +7,20 @@ use crate::header;
 /// The place of one page among all pages.
 pub(super) struct Navigation<'a> {
     current: &'a Document,
-    listed: &'a [Document],
+    documents: &'a [Document],
     /// The way from the current page to the top folder of the site.
     root: String,
 }
 
 impl<'a> Navigation<'a> {
     pub(super) fn new(current: &'a Document, documents: &'a [Document]) -> Self {
-        Self { current, listed: documents, root: header::root_of(&current.address) }
+        Self { current, documents, root: header::root_of(&current.address) }
     }
 
     /// Returns the list of pages. Each section folds without a script, and only the current one is open.
     pub(super) fn pages(&self) -> String {
         let mut html = String::new();
-        for pages in self.listed.chunk_by(|one, other| one.section == other.section) {
+        for pages in self.documents.chunk_by(|one, other| one.section == other.section) {
             let Some(section) = &pages[0].section else {
                 html.extend(pages.iter().map(|page| self.link(page)));
                 continue;
@@ -40,10 +40,10 @@ impl<'a> Navigation<'a> {
 
     /// Returns the links to the pages before and behind the current one in the list.
     pub(super) fn neighbours(&self) -> String {
-        let position = self.listed.iter().position(|page| page.source == self.current.source);
+        let position = self.documents.iter().position(|page| page.source == self.current.source);
         let position = position.expect("the list has the current page");
-        let previous = self.listed[..position].last();
-        let next = self.listed.get(position + 1);
+        let previous = self.documents[..position].last();
+        let next = self.documents.get(position + 1);
 
         let mut html = String::new();
         for (page, relation, label) in [(previous, "prev", "Previous"), (next, "next", "Next")] {
