@@ -48,10 +48,12 @@ pub(super) fn at(page: &Page<'_>, address: &str, element: &str, body: &str) -> V
 /// Waits for an element, perhaps in the next document, and runs a script there.
 pub(super) fn after_leaving(page: &Page<'_>, element: &str, body: &str) -> Value {
     // The sandbox can lead on to another document, which ends the script.
-    let wait = || {
-        page.browser
-            .run("while (!document.querySelector(args)) await new Promise((go) => setTimeout(go, 20))", &json!(element))
-    };
+    let script = "
+        for (let left = 3000; !document.querySelector(args); left--) {
+            if (left === 0) throw new Error(`${location} never showed ${args}`);
+            await new Promise((resume) => setTimeout(resume, 20));
+        }";
+    let wait = || page.browser.run(script, &json!(element));
     wait().or_else(|_| wait()).unwrap();
     page.eval(body)
 }
