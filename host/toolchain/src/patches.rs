@@ -70,7 +70,7 @@ const PATCHES: [Patch; 22] = [
     Patch { package: "signal-hook", versions: ["0.3.6", "0.4.7"], edits: "signal-hook.edits" },
     Patch { package: "signal-hook-registry", versions: ["1.4.0", "1.4.9"], edits: "signal-hook-registry.edits" },
     Patch { package: "opentelemetry-http", versions: ["0.1.0", "0.33.1"], edits: "opentelemetry-http.edits" },
-    Patch { package: "procfs", versions: ["0.14.2", "0.18.0"], edits: "procfs.edits" },
+    Patch { package: "procfs", versions: ["0.16.0", "0.18.0"], edits: "procfs.edits" },
 ];
 
 /// A file of a library, and a text in it. They tell the library and its forks from other packages.
