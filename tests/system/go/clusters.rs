@@ -1,11 +1,11 @@
 //! Tests clusters of Go programs that speak TCP, with the servers and the client in `tests/programs/register`.
 //!
-//! An *account* is the explanation that raftbox prints for a failure. Its line `promise` states the property that was
-//! violated.
+//! An *account* is the explanation that raftbox prints for a failure.
 
 use crate::tools::{OPTIMIZING, needs_go, output, raftbox, raftbox_in};
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::manual::block_with;
+use raftbox_test_support::shown::missing_line;
 use std::fs;
 
 #[test]
@@ -23,12 +23,9 @@ fn the_manual_shows_the_account_of_the_register() {
     let (said, expected) = match manual.contains(&format!("With Go {}:", version.trim().trim_start_matches("go"))) {
         true => (failure_of(command), account),
         // With another version of Go each seed is another run, so any seed may break the same promise.
-        false => {
-            let promise = account.lines().find(|line| line.contains("promise")).unwrap();
-            (failure_of("cluster careless.toml --seeds 0..64 --fail-fast"), promise)
-        }
+        false => (failure_of("cluster careless.toml --seeds 0..64 --fail-fast"), "... (linearizability)"),
     };
-    assert!(said.contains(expected), "{said}");
+    assert_eq!(missing_line(expected, &said), None, "{said}");
 }
 
 #[test]
