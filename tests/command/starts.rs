@@ -156,7 +156,7 @@ fn a_server_that_has_started_needs_a_fault_or_a_key_for_its_exit() {
     }
 
     let (said, code) = run(&cluster("", "exits = [1]"), "--seeds 0..3");
-    assert!(code == 0 && said.contains("last line of 3 excused exits: self-check failed"), "{said}");
+    assert!(code == 0 && said.contains("last line of 3 excused exits, first in seed 0: self-check failed"), "{said}");
 }
 
 #[test]

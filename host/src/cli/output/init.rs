@@ -37,11 +37,12 @@ pub(crate) fn print_draft(
     print_row("wrote", &format!("{cluster_file}, with {origin}"), environment.width, out)
 }
 
-/// Warns that a long search can meet the known failures of the Raft libraries that have run.
+/// Warns that a search can meet the known failures of the Raft libraries that have run.
 pub(crate) fn print_known_failures(run: &CalmRun, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
     for library in run.taps.iter().filter_map(|tap| library_of_tap(tap)) {
-        let note =
-            format!("{library} has known failures, which can turn the nightly job red: docs/service/libraries.md");
+        let note = format!(
+            "{library} has known failures, which can fail any job until you accept them: docs/ci/setup.md#known-failures"
+        );
         writeln!(out)?;
         print_row("note", &note, environment.width, out)?;
     }

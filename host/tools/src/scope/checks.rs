@@ -76,7 +76,7 @@ impl Scope {
             scope.add(Topic::Excused, &excuse.reason.to_string(), once_in_this_seed());
             // Lines that differ only in their times and numbers are listed once.
             if let Some(line) = &excuse.last_line {
-                scope.add(Topic::LastLine, &shape(line), Item::counted(1).because(printable(line)));
+                scope.add(Topic::LastLine, &shape(line), once_in_this_seed().because(printable(line)));
             }
         }
         scope

@@ -100,10 +100,19 @@ impl Scope {
 
     /// Returns a sentence for each different last line of the excused exits.
     pub fn last_lines(&self) -> impl Iterator<Item = String> {
-        self.items(Topic::LastLine).map(|(_, Item { count, why: line, .. })| match count {
-            1 => format!("last line of an excused exit: {line}"),
-            _ => format!("last line of {count} excused exits: {line}"),
+        self.items(Topic::LastLine).map(|(_, item)| {
+            let exits =
+                if item.count == 1 { "an excused exit".into() } else { format!("{} excused exits", item.count) };
+            format!("last line of {exits}{}: {}", self.first_seed_of(item), item.why)
         })
+    }
+
+    /// Returns the words that name the first seed with an item, unless there is only one run.
+    fn first_seed_of(&self, item: &Item) -> String {
+        match item.seed {
+            Some(seed) if self.runs != 1 => format!(", first in seed {seed}"),
+            _ => String::new(),
+        }
     }
 
     /// Describes the failures that do not count for one reason, and the way to make them count.
@@ -111,10 +120,7 @@ impl Scope {
         let count = item.count;
         let noun = if count == 1 { "failure" } else { "failures" };
         let pronoun = if count == 1 { "it" } else { "them" };
-        let example = match item.seed {
-            Some(seed) if self.runs != 1 => format!(", first in seed {seed}"),
-            _ => String::new(),
-        };
+        let example = self.first_seed_of(item);
         // For an excuse, `why` has the flag that turns it off, unless that is the usual key.
         let switch = if item.why.is_empty() { "excuses = false" } else { &item.why };
         format!("excused: {count} {noun} ({reason}){example}; `{switch}` reports {pronoun}")
@@ -134,7 +140,7 @@ impl Scope {
         let Item { count, seed: first_seed, why, .. } = item;
         match first_seed {
             None => {
-                let remedy = "; remove it if it is fixed, or compare it with the messages of failing seeds";
+                let remedy = " here; if no long search shows it, remove it, or compare it with the failures";
                 (format!("known: {name} did not occur"), remedy.into())
             }
             Some(_) if self.runs == 1 => (format!("known: {name}"), format!(": {why}")),
