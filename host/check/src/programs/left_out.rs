@@ -32,8 +32,12 @@ impl Programs {
         }
 
         // With stale reads, the final reads usually demand that each server is current.
-        if let (Some(_), Some(node)) = (self.history.final_reads_after, self.server_that_may_lag()) {
-            let why = format!("S{node} had a disk fault or was no member, so one current server sufficed");
+        let reason_to_lag = match self.history.final_reads_after.and(self.server_that_may_lag()) {
+            Some(node) => Some(format!("S{node} had a disk fault or was no member")),
+            None => self.has_late_leader().then(|| "a leader was elected late".to_owned()),
+        };
+        if let Some(reason) = reason_to_lag {
+            let why = format!("{reason}, so one current server sufficed");
             parts.push(UnjudgedPart { name: "stale servers at the end", count: 1, why });
         }
 

@@ -27,7 +27,7 @@ impl Programs {
     pub fn judge_history(&self) -> Option<JudgedHistory> {
         // A replica with a wrong state is reported already. Its stale answers must not count as a second violation.
         let has_diverged = self.replicas.ruling(&self.disks).is_some_and(|ruling| ruling.is_violated());
-        let some_may_lag = has_diverged || self.server_that_may_lag().is_some();
+        let some_may_lag = has_diverged || self.server_that_may_lag().is_some() || self.has_late_leader();
         self.history.judge(&Run { disks: &self.disks, clients: &self.clients, facts: &self.facts, some_may_lag })
     }
 
@@ -219,6 +219,12 @@ impl Programs {
         self.running_servers()
             .iter()
             .find(|node| has_excuse(*node) || !self.members.must_catch_up(*node, settle_window))
+    }
+
+    /// Whether the logs show a leader only in the second half of the pause before the final reads, or even later. A
+    /// follower cannot catch up without a leader, and `liveness` allows such a slow election.
+    pub(super) fn has_late_leader(&self) -> bool {
+        self.history.final_reads_after.is_some_and(|middle_of_pause| self.leaders.recovers_after(middle_of_pause))
     }
 
     /// The standstill that would violate liveness if the logs showed that the servers are Raft.

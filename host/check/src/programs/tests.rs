@@ -202,6 +202,38 @@ fn a_server_must_lead_after_the_faults() {
 }
 
 #[test]
+fn a_stale_final_read_counts_only_if_a_leader_had_time_to_replicate() {
+    // The faults end at 10, the middle of the pause is 20, and the final reads begin at 30.
+    let client = SERVERS_MAX + 1;
+    let writes = [1, 2].map(|value| {
+        ["invoke", "ok"]
+            .map(|kind| format!(r#"{{"process": 0, "type": "{kind}", "f": "write", "key": "x", "value": {value}}}"#))
+    });
+    for (leader_at, final_values, is_violated) in
+        [(15, [2, 2], false), (15, [2, 1], true), (25, [2, 1], false), (40, [2, 1], false), (40, [1, 1], true)]
+    {
+        let mut lines = Vec::from_iter((1..).zip(writes.concat()).map(|(at, line)| (at, client, line)));
+        lines.push((5, 1, "became follower at term 1".into()));
+        lines.push((leader_at, 1, "became leader at term 2".into()));
+        let reads = final_values.into_iter().flat_map(|value| [READ.to_owned(), read(value)]);
+        lines.extend((30..).zip(reads).map(|(at, line)| (at, client, line)));
+        lines.sort();
+
+        let mut programs = Programs::new(vec![0], Logs::new(1, Vec::new()), Some(10..46)).with_stale_reads(Some(20));
+        for (at, node, line) in &lines {
+            let event = Event::Effect(Effect::Printed { node: *node, line: line.as_bytes() });
+            programs.observe(&Observed { index: *at, at: *at, event: &event, note: None });
+        }
+        programs.finish();
+
+        let case = format!("a leader at {leader_at}, and the values {final_values:?}");
+        assert_eq!(programs.judge_history().unwrap().ruling.is_violated(), is_violated, "{case}");
+        let is_reported = programs.left_out().iter().any(|part| part.name == "stale servers at the end");
+        assert_eq!(is_reported, leader_at > 20, "{case}");
+    }
+}
+
+#[test]
 fn a_client_without_any_answer_does_not_pass() {
     let failed = r#"{"process": 0, "type": "fail", "f": "write", "key": "x", "value": 1}"#;
     let why = |lines: &[&str]| judged(lines, 0).judge_history().and_then(|history| history.ruling.inconclusive());
