@@ -187,6 +187,8 @@ pub(super) const CLAIMS: &[(&str, &str)] = &[
 pub struct Programs {
     /// The time after the faults, in which the cluster must recover. It is `None` if the faults never end.
     settle_window: Option<Range<Micros>>,
+    /// With stale reads: whether the cluster had no leader in the middle of the pause before the final reads.
+    lacks_leader_in_pause: Option<bool>,
     last_event: EventRef,
     long_lines: LongLines,
     /// Describes the first line that has the text of a log rule, but an unreadable value.
@@ -421,6 +423,9 @@ impl Programs {
         // Apply the log rules, and pass on what they have found.
         let settle_window = self.settle_window.as_ref();
         let progress_report = self.replicas.observe(observed, settle_window);
+        if self.history.final_reads_after.is_some_and(|middle_of_pause| observed.at > middle_of_pause) {
+            self.lacks_leader_in_pause.get_or_insert_with(|| self.leaders.lacks_leader(&self.groups));
+        }
         let role_report = self.leaders.observe(observed, settle_window, &mut self.groups);
         if let Some(report) = &role_report
             && !self.leaders.logs.has_several_groups()

@@ -24,8 +24,6 @@ pub(super) struct Leaders {
     pub(super) has_terms: bool,
     /// For each group of the cluster file that has roles, whether a server has led it after the faults.
     has_recovered: BTreeMap<Option<usize>, bool>,
-    /// The first time after the faults by which each of those groups has had a leader.
-    recovered_at: Option<Micros>,
     /// The groups, by their names in the logs, that have had a leader after the faults. It is `None` until then.
     led_groups: Option<BTreeSet<String>>,
 }
@@ -57,9 +55,6 @@ impl Leaders {
             for node in self.logs.leaders() {
                 self.has_recovered.insert(groups.group_of(node), true);
             }
-            if self.has_roles && self.has_recovered.values().all(|has_recovered| *has_recovered) {
-                self.recovered_at.get_or_insert(observed.at);
-            }
 
             // A leader from before the end of the faults counts too.
             let current_leaders = || self.logs.groups_with(Role::Leader).map(str::to_owned).collect();
@@ -73,9 +68,10 @@ impl Leaders {
         reported
     }
 
-    /// Whether the cluster has got its first leader after the faults only after this time.
-    pub(super) fn recovers_after(&self, time: Micros) -> bool {
-        self.recovered_at.is_some_and(|recovered_at| recovered_at > time)
+    /// Whether the logs name roles in a group of the cluster file, and none of its servers leads now.
+    pub(super) fn lacks_leader(&self, groups: &Groups) -> bool {
+        let is_led = |group: &Option<usize>| self.logs.leaders().any(|node| groups.group_of(node) == *group);
+        !self.has_recovered.keys().all(is_led)
     }
 
     /// Returns the name of a group that has a candidate, and has had no leader after the faults.

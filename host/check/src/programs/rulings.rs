@@ -221,10 +221,10 @@ impl Programs {
             .find(|node| has_excuse(*node) || !self.members.must_catch_up(*node, settle_window))
     }
 
-    /// Whether the logs show a leader only in the second half of the pause before the final reads, or even later. A
-    /// follower cannot catch up without a leader, and `liveness` allows such a slow election.
+    /// Whether the cluster still had no leader in the middle of the pause before the final reads. A follower cannot
+    /// catch up without one, and `liveness` allows such a slow election.
     pub(super) fn has_late_leader(&self) -> bool {
-        self.history.final_reads_after.is_some_and(|middle_of_pause| self.leaders.recovers_after(middle_of_pause))
+        self.lacks_leader_in_pause == Some(true)
     }
 
     /// The standstill that would violate liveness if the logs showed that the servers are Raft.

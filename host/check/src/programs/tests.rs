@@ -213,8 +213,10 @@ fn a_stale_final_read_counts_only_if_a_leader_had_time_to_replicate() {
         [(15, [2, 2], false), (15, [2, 1], true), (25, [2, 1], false), (40, [2, 1], false), (40, [1, 1], true)]
     {
         let mut lines = Vec::from_iter((1..).zip(writes.concat()).map(|(at, line)| (at, client, line)));
-        lines.push((5, 1, "became follower at term 1".into()));
-        lines.push((leader_at, 1, "became leader at term 2".into()));
+        // The old leader steps down only after the faults.
+        lines.push((5, 1, "became leader at term 1".into()));
+        lines.push((12, 1, "became follower at term 2".into()));
+        lines.push((leader_at, 1, "became leader at term 3".into()));
         let reads = final_values.into_iter().flat_map(|value| [READ.to_owned(), read(value)]);
         lines.extend((30..).zip(reads).map(|(at, line)| (at, client, line)));
         lines.sort();
